@@ -1,4 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs'
+
 import { defineInventory } from 'etcd-deploy'
 
 // This inventory is for the three lab hosts that `npm run demo` or `npm run lab -- up` starts. For your own hosts, change `nodes`, `ssh`

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { etcdApi, type EtcdApi } from '../test/instruments/etcd-api.ts'
 import { clientsOf } from '../test/integration/support/cluster.ts'
 import { expectDone } from '../test/integration/support/run-events.ts'

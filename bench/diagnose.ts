@@ -1,6 +1,7 @@
 import { loadavg } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { DiagnosisJson } from '../src/features/diagnose/model.ts'
+
+import type { DiagnosisJson } from '#features/diagnose/model.ts'
 import { clients, members, put, Scene } from '../test/incidents/scene.ts'
 import { program } from '../test/instruments/run-cli.ts'
 import { newCluster } from '../test/integration/support/new-cluster.ts'

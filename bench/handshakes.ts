@@ -1,4 +1,4 @@
-import { loadInventory } from '../src/inventory/load.ts'
+import { loadInventory } from '#inventory/load.ts'
 import { logIn } from './log-in.ts'
 
 // Logs in to the hosts of each inventory and runs nothing there. This is the minimum cost for any tool in this process.

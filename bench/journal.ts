@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { BackupsJson } from '../src/features/backups/list.ts'
+
+import type { BackupsJson } from '#features/backups/list.ts'
 import { etcdApi } from '../test/instruments/etcd-api.ts'
 import { clientsOf } from '../test/integration/support/cluster.ts'
 import { newCluster } from '../test/integration/support/new-cluster.ts'

@@ -1,6 +1,8 @@
 import { randomBytes } from 'node:crypto'
+
 import pLimit from 'p-limit'
-import { prefixRange, type Write } from '../src/etcd/kv/model.ts'
+
+import { prefixRange, type Write } from '#etcd/kv/model.ts'
 import { program } from '../test/instruments/run-cli.ts'
 import { deleteKeys, directClient, fillKeys } from '../test/integration/keys/client.ts'
 import { newCluster } from '../test/integration/support/new-cluster.ts'

@@ -1,6 +1,6 @@
-import { connectAll } from '../src/host/connect.ts'
-import type { Host } from '../src/host/host.ts'
-import type { Cluster } from '../src/inventory/model.ts'
+import { connectAll } from '#host/connect.ts'
+import type { Host } from '#host/host.ts'
+import type { Cluster } from '#inventory/model.ts'
 
 /** Logs in to all hosts as etcd-deploy does. */
 export async function logIn({ nodes, concurrency, timeouts }: Cluster): Promise<Host[]> {

@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { arch, cpus, release as kernel, tmpdir, totalmem } from 'node:os'
 import { join } from 'node:path'
+
 import { programNow } from '../test/gate/where-run.ts'
 import { labUp } from '../test/lab/lab.ts'
 import { printError } from '../test/lab/print-error.ts'

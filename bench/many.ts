@@ -1,5 +1,6 @@
 import { copyFile } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { labReset, nodes } from '../test/lab/lab.ts'
 import { measure, type Command, type Cost } from './measure.ts'
 import { median } from './median.ts'

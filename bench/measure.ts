@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { mustRun } from '../test/lab/process.ts'
 
 export interface Cost {

@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util'
+
 import { LabError } from '../test/lab/process.ts'
 import { largeWorks, linkNames, type LinkName } from './large/rows.ts'
 

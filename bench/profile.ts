@@ -1,4 +1,4 @@
-import type { RunEvent, RunSummary } from '../src/engine/events.ts'
+import type { RunEvent, RunSummary } from '#engine/events.ts'
 
 export type ToldEvent = RunEvent & { time: string }
 

@@ -1,5 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
+
 import { mustRun } from '../test/lab/process.ts'
 import { largeText } from './large/report.ts'
 import { mergeRows, type LargeRow } from './large/rows.ts'

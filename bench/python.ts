@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { cache } from '../test/lab/folders.ts'
 import { mustRun } from '../test/lab/process.ts'
 

@@ -1,6 +1,7 @@
 import { basename, join } from 'node:path'
-import type { BinaryFile } from '../src/binaries/cache.ts'
-import { getBinaries } from '../src/binaries/get.ts'
+
+import type { BinaryFile } from '#binaries/cache.ts'
+import { getBinaries } from '#binaries/get.ts'
 import { mustRun } from '../test/lab/process.ts'
 import { newestRelease } from '../test/lab/releases/prepare.ts'
 import { architecture } from '../test/lab/releases/versions.ts'

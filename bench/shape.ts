@@ -1,5 +1,5 @@
-import { mustRun, run } from '../test/lab/process.ts'
 import { lab } from '../test/lab/hosts.ts'
+import { mustRun, run } from '../test/lab/process.ts'
 
 /** Limits the rate from the controller to all hosts together. The kernel does it, which costs less CPU than a relay. */
 export async function shape(mbitPerS: number): Promise<() => Promise<void>> {

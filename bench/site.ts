@@ -1,5 +1,6 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { stateFiles } from '../test/lab/lab.ts'
 import type { Release } from './release.ts'
 import type { Ways } from './ways.ts'

@@ -1,5 +1,6 @@
 import { mkdtemp } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { labReset, nodes } from '../test/lab/lab.ts'
 import { measure, type Cost } from './measure.ts'
 import { figure, median, medians, type Figure } from './median.ts'

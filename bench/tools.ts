@@ -1,4 +1,5 @@
 import { join, resolve } from 'node:path'
+
 import { environment } from '../test/lab/process.ts'
 import type { Command } from './measure.ts'
 import type { Peer } from './options.ts'

@@ -1,5 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { labHost, stateFiles, type NodeName } from '../test/lab/lab.ts'
 import { startRelay, type Relay } from './relay.ts'
 import { shape } from './shape.ts'

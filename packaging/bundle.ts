@@ -4,9 +4,9 @@ import { pathToFileURL } from 'node:url'
 
 import { build, type Plugin } from 'rolldown'
 
+import { shellFile } from '#base/shell-file.ts'
 import { sbomOfBundle } from './sbom.ts'
 import { thirdPartyLicenses } from './third-party-licenses.ts'
-import { shellFile } from '../src/base/shell-file.ts'
 
 /** Puts the text of shell scripts in place of the calls that read them: src/ is not installed. */
 const shellFiles: Plugin = {

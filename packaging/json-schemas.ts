@@ -2,7 +2,7 @@ import { join } from 'node:path'
 
 import { createGenerator, type Definition } from 'ts-json-schema-generator'
 
-import type { JsonOutput } from '../src/cli/json-output.ts'
+import type { JsonOutput } from '#cli/json-output.ts'
 
 /** A JSON Schema for each key of `JsonOutput`. Objects may have other keys too, as new ones may come at any time. */
 export function jsonSchemas(types = 'src/cli/json-output.ts'): Record<keyof JsonOutput, Definition> {

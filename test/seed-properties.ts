@@ -1,5 +1,7 @@
 import { readFileSync } from 'node:fs'
+
 import { expect } from 'vitest'
+
 import { testSeed } from './instruments/seeded.ts'
 
 // Property tests try the same inputs in each run; SEED=N chooses others. Most files have none, and need not load the library.

@@ -6,6 +6,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { createServer, type AddressInfo } from 'node:net'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { grpcConnection, type Connection } from '../../test/instruments/grpc.ts'
 import { encode } from '../../test/instruments/protobuf.ts'
 import { cache } from '../../test/lab/folders.ts'

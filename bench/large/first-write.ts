@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { bundleOf } from '../../src/pki/certificate.ts'
-import { openPki } from '../../src/pki/open.ts'
+
+import { bundleOf } from '#pki/certificate.ts'
+import { openPki } from '#pki/open.ts'
 import { etcdApi } from '../../test/instruments/etcd-api.ts'
 import type { Tls } from '../../test/instruments/grpc.ts'
 import type { Site } from '../site.ts'

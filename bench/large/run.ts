@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { loadavg } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { labReset, nodes, pauseHost, unpauseHost } from '../../test/lab/lab.ts'
 import { LabError } from '../../test/lab/process.ts'
 import { measure, type Command } from '../measure.ts'

@@ -1,8 +1,8 @@
 import { Command, type CommandUnknownOpts } from '@commander-js/extra-typings'
 
-import { commandGroups } from '../../src/cli/overview.ts'
-import { callable } from '../../src/cli/unknown-command.ts'
-import { wholeName, withHostOptions } from '../../src/session/command-options.ts'
+import { commandGroups } from '#cli/overview.ts'
+import { callable } from '#cli/unknown-command.ts'
+import { wholeName, withHostOptions } from '#session/command-options.ts'
 
 /** What the reference and the man pages say, read from the definition of the command line. */
 export interface Reference {

@@ -1,4 +1,4 @@
-import { exitCode } from '../../src/base/errors.ts'
+import { exitCode } from '#base/errors.ts'
 
 const meanings: Record<keyof typeof exitCode, { meaning: string; next: string }> = {
   done: { meaning: 'done, or nothing to do', next: 'continue' },

@@ -1,8 +1,8 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { ownVersion } from '../../src/base/own-version.ts'
-import { program } from '../../src/cli/program.ts'
+import { ownVersion } from '#base/own-version.ts'
+import { program } from '#cli/program.ts'
 import { referenceOf } from './commands.ts'
 import { manPagesOf } from './man.ts'
 

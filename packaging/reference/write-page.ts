@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { program } from '../../src/cli/program.ts'
+import { program } from '#cli/program.ts'
 import { referenceOf } from './commands.ts'
 import { markdownOf } from './markdown.ts'
 

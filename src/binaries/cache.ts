@@ -3,8 +3,8 @@ import { chmod, mkdir, readdir, readFile, rm, stat } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { isAbsolute, join } from 'node:path'
 
-import { makeDirectory, syncPath, writeFiles } from '../base/durable-files.ts'
-import { DeployError } from '../base/errors.ts'
+import { makeDirectory, syncPath, writeFiles } from '#base/durable-files.ts'
+import { DeployError } from '#base/errors.ts'
 import type { Sums } from './checksums.ts'
 
 export const binaryNames = ['etcd', 'etcdctl', 'etcdutl'] as const

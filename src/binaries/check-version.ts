@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 
-import { DeployError, exitCode } from '../base/errors.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
 import { goVersion } from './go-version.ts'
 
 /**

@@ -1,6 +1,6 @@
 import type { Dispatcher } from 'undici'
 
-import { DeployError, type Headline } from '../base/errors.ts'
+import { DeployError, type Headline } from '#base/errors.ts'
 
 export function badAnswer(url: string, answer: Dispatcher.ResponseData, detail: string): DeployError {
   const status = answer.statusCode

@@ -1,11 +1,11 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 
-import { DeployError } from '../base/errors.ts'
-import type { BinaryRequest } from './get.ts'
+import { DeployError } from '#base/errors.ts'
 import { fillFolder, type Entry } from './cache.ts'
 import { sumOf } from './checksums.ts'
 import { openWeb, type Web } from './download.ts'
+import type { BinaryRequest } from './get.ts'
 import { releaseUrls, tarballName, type ReleaseSource } from './release.ts'
 import { unpack } from './unpack.ts'
 

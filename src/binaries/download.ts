@@ -4,7 +4,7 @@ import { createSecureContext, getCACertificates } from 'node:tls'
 
 import type { Dispatcher } from 'undici'
 
-import { DeployError } from '../base/errors.ts'
+import { DeployError } from '#base/errors.ts'
 import { badAnswer, noAnswer, shownUrl } from './download-errors.ts'
 
 /** Downloads small texts and large files, through the proxy in the environment variables. */

@@ -1,7 +1,7 @@
 import { open } from 'node:fs/promises'
 
-import { DeployError } from '../base/errors.ts'
-import type { Architecture } from '../inventory/model.ts'
+import { DeployError } from '#base/errors.ts'
+import type { Architecture } from '#inventory/model.ts'
 
 /** The fields of an ELF header that identify an architecture. */
 const machines: Record<Architecture, { machine: number; littleEndian: boolean }> = {

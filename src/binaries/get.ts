@@ -1,6 +1,6 @@
-import type { Architecture, BinarySource } from '../inventory/model.ts'
-import type { RemoteSource } from './release.ts'
+import type { Architecture, BinarySource } from '#inventory/model.ts'
 import { cacheFolder, readEntry, type BinaryFile, type BinaryFiles } from './cache.ts'
+import type { RemoteSource } from './release.ts'
 
 export interface BinaryRequest {
   source: BinarySource

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 
-import { DeployError, exitCode } from '../base/errors.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
 import { binaryNames, type BinaryName } from './cache.ts'
 import type { Release } from './release.ts'
 

@@ -1,12 +1,12 @@
 import { join, resolve } from 'node:path'
 
-import { DeployError, exitCode } from '../base/errors.ts'
-import type { BinarySource } from '../inventory/model.ts'
-import type { BinaryRequest } from './get.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
+import type { BinarySource } from '#inventory/model.ts'
 import { binaryNames, fillFolder, readEntry, stampOf, writeEntry, type Entry, type Stamp } from './cache.ts'
+import { checkVersion } from './check-version.ts'
 import { sha256Of, sumsOf } from './checksums.ts'
 import { checkElf } from './elf.ts'
-import { checkVersion } from './check-version.ts'
+import type { BinaryRequest } from './get.ts'
 import { shortHash } from './release.ts'
 import { unpack } from './unpack.ts'
 

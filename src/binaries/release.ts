@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 
-import { DeployError, exitCode } from '../base/errors.ts'
-import type { Architecture, BinarySource } from '../inventory/model.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
+import type { Architecture, BinarySource } from '#inventory/model.ts'
 
 export type ReleaseSource = Extract<BinarySource, { kind: 'official' | 'mirror' }>
 

@@ -1,9 +1,9 @@
 import { Argument, type Command } from '@commander-js/extra-typings'
 
-import { declareCommand } from '../session/declare-command.ts'
+import { exitCode, type ExitCode } from '#base/errors.ts'
+import { helped } from '#session/command-options.ts'
+import { declareCommand } from '#session/declare-command.ts'
 import type { Shell } from './completion-scripts.ts'
-import { exitCode, type ExitCode } from '../base/errors.ts'
-import { helped } from '../session/command-options.ts'
 
 export function addCompletion(root: Command, end: (code: ExitCode) => void): void {
   const shells: Shell[] = ['bash', 'zsh', 'fish']

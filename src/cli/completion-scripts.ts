@@ -1,4 +1,4 @@
-import { loadInventory } from '../inventory/load.ts'
+import { loadInventory } from '#inventory/load.ts'
 
 export type Shell = 'bash' | 'zsh' | 'fish'
 

@@ -1,5 +1,5 @@
-import { exitCode, usageError, DeployError } from '../base/errors.ts'
-import { ownVersion } from '../base/own-version.ts'
+import { exitCode, usageError, DeployError } from '#base/errors.ts'
+import { ownVersion } from '#base/own-version.ts'
 
 export async function main(args: readonly string[]): Promise<number> {
   // Answered before any other module is loaded, because scripts and shell prompts call it often.
@@ -23,7 +23,7 @@ export async function main(args: readonly string[]): Promise<number> {
     await root.parseAsync(args, { from: 'user' })
   } catch (error) {
     if (!(error instanceof DeployError)) return usageCode(args, error)
-    await (await import('../session/print-error.ts')).wordFailure(error)
+    await (await import('#session/print-error.ts')).wordFailure(error)
     return error.exitCode
   }
   return code
@@ -39,7 +39,7 @@ async function usageCode(args: readonly string[], error: unknown): Promise<numbe
 async function misused(args: readonly string[], printed: string): Promise<number> {
   if (args.includes('--json')) {
     const [message = ''] = printed.replace(/^error: /, '').split('\n')
-    const { answerFailure } = await import('../session/print-error.ts')
+    const { answerFailure } = await import('#session/print-error.ts')
     answerFailure(usageError(message))
   }
   return exitCode.usage

@@ -1,6 +1,6 @@
 import type { CommandUnknownOpts } from '@commander-js/extra-typings'
 
-import { groupTitles, listingOf } from '../session/declare-command.ts'
+import { groupTitles, listingOf } from '#session/declare-command.ts'
 
 export interface CommandGroup {
   title: string

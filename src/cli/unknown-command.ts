@@ -1,6 +1,7 @@
 import type { CommandUnknownOpts } from '@commander-js/extra-typings'
-import { nearest } from '../base/nearest.ts'
-import { wholeName } from '../session/command-options.ts'
+
+import { nearest } from '#base/nearest.ts'
+import { wholeName } from '#session/command-options.ts'
 
 /**
  * Returns an error message if a word is no command. commander does not report it if `--help` follows: it prints the

@@ -1,4 +1,4 @@
-import type { Cluster, HostCluster, Node, SecretSource } from '../inventory/model.ts'
+import type { Cluster, HostCluster, Node, SecretSource } from '#inventory/model.ts'
 
 /** The files that a feature puts on member hosts. Both the probe and the desired state come from `list`. */
 export interface FeatureFiles {

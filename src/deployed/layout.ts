@@ -1,4 +1,4 @@
-import type { Cluster, HostCluster } from '../inventory/model.ts'
+import type { Cluster, HostCluster } from '#inventory/model.ts'
 
 /** The paths of all files of one member on its host. */
 export interface Layout {

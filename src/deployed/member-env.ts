@@ -1,10 +1,10 @@
-import type { Architecture, Cluster, HostCluster, Node } from '../inventory/model.ts'
-import { checksumOf } from './service/deployed-unit.ts'
+import { minorSeries, sharesPortSafely } from '#etcd/releases/versions.ts'
+import { envFileLine, envName } from '#etcd/settings/settings.ts'
+import type { Architecture, Cluster, HostCluster, Node } from '#inventory/model.ts'
+import { clientUrls, initialCluster, listenClientUrls, listenPeerUrls, peerUrl } from '#inventory/network/urls.ts'
 import { layoutOf, walDirOf } from './layout.ts'
-import { clientUrls, initialCluster, listenClientUrls, listenPeerUrls, peerUrl } from '../inventory/network/urls.ts'
-import { envFileLine, envName } from '../etcd/settings/settings.ts'
+import { checksumOf } from './service/deployed-unit.ts'
 import { managedHeader } from './service/unit.ts'
-import { minorSeries, sharesPortSafely } from '../etcd/releases/versions.ts'
 import { namingWriter } from './service/written-by.ts'
 
 export interface MemberEnv {

@@ -1,4 +1,4 @@
-import type { Cluster } from '../inventory/model.ts'
+import type { Cluster } from '#inventory/model.ts'
 
 /** Matches the shared state of every cluster on a host. */
 export const sharedStatePattern = '/var/lib/etcd-deploy/*.shared/*.age'

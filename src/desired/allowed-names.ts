@@ -1,7 +1,7 @@
-import { allowedByAll } from '../inventory/allowed-names.ts'
-import type { Cluster } from '../inventory/model.ts'
-import { namesHost } from '../pki/names-host.ts'
-import { sansOf } from '../pki/sans.ts'
+import { allowedByAll } from '#inventory/allowed-names.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { namesHost } from '#pki/names-host.ts'
+import { sansOf } from '#pki/sans.ts'
 
 /** The common name of a peer certificate: the usual one, unless `peer-cert-allowed-cn` of a member rejects it. */
 export function peerCommonName({ nodes }: Cluster, usual: string): string {

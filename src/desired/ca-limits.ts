@@ -1,11 +1,11 @@
-import { DeployError, exitCode, combineErrors, type ExitCode } from '../base/errors.ts'
-import type { Cluster } from '../inventory/model.ts'
-import type { Certificate } from '../pki/certificate.ts'
-import { usagesOf, type LeafKind } from '../pki/leaf.ts'
-import { sansOf } from '../pki/sans.ts'
-import { chainProblems, forbiddenBy, untolerated, type Rejection } from '../pki/checks/verify-leaf.ts'
+import { DeployError, exitCode, combineErrors, type ExitCode } from '#base/errors.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { Certificate } from '#pki/certificate.ts'
+import { chainProblems, forbiddenBy, untolerated, type Rejection } from '#pki/checks/verify-leaf.ts'
+import { usagesOf, type LeafKind } from '#pki/leaf.ts'
+import { sansOf } from '#pki/sans.ts'
 import { leafRequests, neededNames, type NamedRequest } from './certificate-requests.ts'
-import { reachedHosts, type ObservedState } from '../observe/state.ts'
 
 /** Returns the CA that signs a kind of certificate. */
 export type CaOf = (kind: LeafKind) => Certificate

@@ -1,4 +1,4 @@
-import type { Cluster, NodeName } from '../inventory/model.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
 
 /** Node names cannot contain `@`, so no node can have this name. */
 export const sharedLeafName = '@members'

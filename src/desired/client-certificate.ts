@@ -1,11 +1,11 @@
-import { usageError } from '../base/errors.ts'
-import { suggest } from '../base/suggest.ts'
-import type { Cluster, Subject } from '../inventory/model.ts'
-import { ownClient } from '../inventory/rules/all.ts'
-import type { Certificate } from '../pki/certificate.ts'
-import type { IssueTimes, LeafRequest } from '../pki/leaf.ts'
+import { usageError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Cluster, Subject } from '#inventory/model.ts'
+import { ownClient } from '#inventory/rules/all.ts'
+import type { Certificate } from '#pki/certificate.ts'
+import type { IssueTimes, LeafRequest } from '#pki/leaf.ts'
+import { sansOf } from '#pki/sans.ts'
 import { admittingNames } from './allowed-names.ts'
-import { sansOf } from '../pki/sans.ts'
 
 /** Options for a client certificate. Missing ones keep their current value. */
 export interface ClientWishes {

@@ -1,32 +1,32 @@
-import { suggest } from '../base/suggest.ts'
-import type { Emit } from '../engine/events.ts'
-import { task } from '../engine/task.ts'
-import { DeployError } from '../base/errors.ts'
-import { areAllHealthy } from '../observe/all-healthy.ts'
-import type { Cluster } from '../inventory/model.ts'
-import type { Certificate } from '../pki/certificate.ts'
-import { crlTimes } from '../pki/revocation/crl-times.ts'
-import type { IssueTimes } from '../pki/leaf.ts'
-import { reissueReasons } from '../pki/reissue.ts'
-import type { PkiStore } from '../pki/store.ts'
-import { library } from '../pki/encoding/x509.ts'
-import { refuseUnwritable } from '../pki/writable.ts'
+import { DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Emit } from '#engine/events.ts'
+import { task } from '#engine/task.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { areAllHealthy } from '#observe/all-healthy.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { Certificate } from '#pki/certificate.ts'
+import { library } from '#pki/encoding/x509.ts'
+import type { IssueTimes } from '#pki/leaf.ts'
+import { reissueReasons } from '#pki/reissue.ts'
+import { crlTimes } from '#pki/revocation/crl-times.ts'
+import { differsFromChain, differsFromSigner } from '#pki/signer/differs.ts'
+import { isSignerOf } from '#pki/signer/issuing-ca.ts'
+import { labelOf } from '#pki/signer/request.ts'
+import type { PeerNameStage } from '#pki/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { refuseUnwritable } from '#pki/writable.ts'
+import type { StoredState } from '#state/state.ts'
 import { allowedRequest, refuseForbidden } from './ca-limits.ts'
-import { hostsClockMs, issueTimes, refuseClockBefore, refuseWrongClock } from './issue-times.ts'
 import { adminName, leafRequests, unsettledAddresses, type NamedRequest } from './certificate-requests.ts'
+import type { Formation, Remembered } from './formation.ts'
+import { hostsClockMs, issueTimes, refuseClockBefore, refuseWrongClock } from './issue-times.ts'
 import { listedRevocations } from './listed-revocations.ts'
 import { needsPeerName, withPeerName } from './peer-port.ts'
-import type { PeerNameStage } from '../pki/state.ts'
 import { asksFor, isListExpiring, type Renewal } from './renewal.ts'
-import { reached, reachedHosts, type ObservedState } from '../observe/state.ts'
 import { isClientRevoked } from './revoked-clients.ts'
-import type { Formation, Remembered } from './formation.ts'
-import type { StoredState } from '../state/state.ts'
-import type { CaTarget, StageTarget } from './state.ts'
-import { differsFromChain, differsFromSigner } from '../pki/signer/differs.ts'
-import { isSignerOf } from '../pki/signer/issuing-ca.ts'
-import { labelOf } from '../pki/signer/request.ts'
 import { asRequested, fitOf, isSignedElsewhere, lacksNeeded, narrowedRequest } from './signed-certificates.ts'
+import type { CaTarget, StageTarget } from './state.ts'
 
 export interface PkiOptions {
   cluster: Cluster
@@ -246,7 +246,7 @@ export class ClusterPki {
     if (opened !== undefined && this.listIsDue(store))
       await this.#task('renew the revocation list', () => store.renewCrl(crlTimes(this.#cluster, new Date())))
     const unremembered = this.unremembered(store, observed, formation)
-    if (unremembered !== undefined) await store.rememberFormed({ ...unremembered, formedAt: new Date() })
+    if (unremembered !== undefined) await store.records.rememberFormed({ ...unremembered, formedAt: new Date() })
     return store
   }
 
@@ -270,7 +270,7 @@ export class ClusterPki {
 
   /** Returns the cluster ID if all hosts have recorded it but `pki/` has not, as after a run that was killed. */
   unremembered(store: PkiStore | undefined, observed: ObservedState, formation: Formation): Remembered | undefined {
-    if (formation.kind !== 'formed' || formation.clusterId === undefined || store?.formed !== undefined)
+    if (formation.kind !== 'formed' || formation.clusterId === undefined || store?.records.formed !== undefined)
       return undefined
     const everyHostKnows = this.#cluster.nodes.every(({ name }) => reached(observed, name)?.formed !== undefined)
     return everyHostKnows ? { clusterId: formation.clusterId, token: formation.token } : undefined

@@ -1,6 +1,6 @@
-import { suggest } from '../base/suggest.ts'
+import { suggest } from '#base/suggest.ts'
+import type { ObservedProcess } from '#observe/state.ts'
 import type { DesiredMember } from './state.ts'
-import type { ObservedProcess } from '../observe/state.ts'
 
 /** Returns the variables that differ between the running process and the desired state. */
 function runningDifferences(running: ObservedProcess, member: DesiredMember): string[] {

@@ -1,6 +1,6 @@
-import type { Secret } from '../base/secret.ts'
-import { featureFiles } from '../deployed/feature-files.ts'
-import type { HostCluster, Node } from '../inventory/model.ts'
+import type { Secret } from '#base/secret.ts'
+import { featureFiles } from '#deployed/feature-files.ts'
+import type { HostCluster, Node } from '#inventory/model.ts'
 import { bytesContent, textFile, type DesiredFile } from './file.ts'
 
 /** Omits secrets that the run has not read, so that the host keeps its current ones. */

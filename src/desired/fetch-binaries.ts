@@ -1,9 +1,9 @@
-import { usageError } from '../base/errors.ts'
-import type { Binaries } from '../binaries/get.ts'
-import type { Emit } from '../engine/events.ts'
-import { task } from '../engine/task.ts'
-import { layoutOf } from '../deployed/layout.ts'
-import type { Architecture, BinarySource, Cluster } from '../inventory/model.ts'
+import { usageError } from '#base/errors.ts'
+import type { Binaries } from '#binaries/get.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { Emit } from '#engine/events.ts'
+import { task } from '#engine/task.ts'
+import type { Architecture, BinarySource, Cluster } from '#inventory/model.ts'
 import type { DesiredFile } from './file.ts'
 
 /** The binaries to push to hosts of each architecture. Empty if they are already installed there. */
@@ -32,7 +32,7 @@ async function bringOne(
 ): Promise<DesiredFile[] | undefined> {
   const source = sourceFor(cluster, arch)
   const request = { source, version: cluster.version, arch, signal }
-  const { cachedBinaries, getBinaries } = await import('../binaries/get.ts')
+  const { cachedBinaries, getBinaries } = await import('#binaries/get.ts')
   const cached = await cachedBinaries(request)
   if (cached !== undefined) return filesOf(cluster, cached)
   if (!download) return undefined

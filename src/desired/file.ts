@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto'
 
-import type { Change } from '../engine/playbook.ts'
-import type { FilePut } from '../host/host.ts'
-import type { NodeName } from '../inventory/model.ts'
+import type { Change } from '#engine/playbook.ts'
+import type { FilePut } from '#host/host.ts'
+import type { NodeName } from '#inventory/model.ts'
+import { reached, withHost, type ObservedFile, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { unifiedDiff } from './unified-diff.ts'
-import { reached, withHost, type ObservedFile, type ReachedHost, type ObservedState } from '../observe/state.ts'
 
 /** The desired state of a file on a host. `shows` decides how its difference is printed. */
 export interface DesiredFile extends FilePut {

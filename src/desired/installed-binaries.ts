@@ -1,5 +1,5 @@
-import type { Cluster } from '../inventory/model.ts'
-import type { ReachedHost } from '../observe/state.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ReachedHost } from '#observe/state.ts'
 
 /** Whether the inventory uses binaries that are already installed on the host. They are never overwritten. */
 export function areInstalled({ binaries }: Cluster, { architecture }: ReachedHost): boolean {

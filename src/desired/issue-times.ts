@@ -1,9 +1,9 @@
-import { DeployError, combineErrors, refusedError, type Headline } from '../base/errors.ts'
-import { backdated } from '../pki/backdated.ts'
-import type { Certificate } from '../pki/certificate.ts'
-import type { IssueTimes } from '../pki/leaf.ts'
-import type { ObservedState } from '../observe/state.ts'
-import { durationText, offsetsOf, slowestClockMs, type Offset } from '../observe/clock-offsets.ts'
+import { DeployError, combineErrors, refusedError, type Headline } from '#base/errors.ts'
+import { durationText, offsetsOf, slowestClockMs, type Offset } from '#observe/clock-offsets.ts'
+import type { ObservedState } from '#observe/state.ts'
+import { backdated } from '#pki/backdated.ts'
+import type { Certificate } from '#pki/certificate.ts'
+import type { IssueTimes } from '#pki/leaf.ts'
 
 /**
  * Returns the validity of new certificates. It begins early enough for the clocks of all hosts, and the number of days

@@ -1,10 +1,10 @@
-import { refusedError } from '../base/errors.ts'
-import { suggest } from '../base/suggest.ts'
-import type { Cluster } from '../inventory/model.ts'
-import { ownClient } from '../inventory/rules/all.ts'
-import { canonicalSerial } from '../pki/certificate.ts'
-import type { Revocation } from '../pki/state.ts'
-import type { PkiStore } from '../pki/store.ts'
+import { refusedError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { ownClient } from '#inventory/rules/all.ts'
+import { canonicalSerial } from '#pki/certificate.ts'
+import type { Revocation } from '#pki/state.ts'
+import type { PkiStore } from '#pki/store.ts'
 
 /** Returns the serials in `tls.revoked` that `pki/` lacks. Refuses any that a member or a host's etcdctl uses. */
 export function listedRevocations({ tls }: Cluster, store: PkiStore | undefined): Revocation[] {

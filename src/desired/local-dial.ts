@@ -1,9 +1,9 @@
 import { isIPv6 } from 'node:net'
 
-import { isLoopback, isWildcard, localClientAddress } from '../inventory/network/urls.ts'
-import type { Node } from '../inventory/model.ts'
-import { namesHost } from '../pki/names-host.ts'
-import type { Sans } from '../pki/sans.ts'
+import type { Node } from '#inventory/model.ts'
+import { isLoopback, isWildcard, localClientAddress } from '#inventory/network/urls.ts'
+import { namesHost } from '#pki/names-host.ts'
+import type { Sans } from '#pki/sans.ts'
 
 /** Returns the name or address at which a host reaches its member, if the server certificate lacks the usual one. */
 export function dialedName(node: Node, server: Sans | undefined): string | undefined {

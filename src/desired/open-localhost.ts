@@ -1,8 +1,8 @@
-import { suggest } from '../base/suggest.ts'
-import { warningOn, type Problem } from '../engine/problem.ts'
-import type { Cluster, Node } from '../inventory/model.ts'
-import { endpointsOn } from '../observe/configured-endpoints.ts'
-import { reached, type ObservedState, type ReachedHost } from '../observe/state.ts'
+import { suggest } from '#base/suggest.ts'
+import { warningOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { endpointsOn } from '#observe/configured-endpoints.ts'
+import { reached, type ObservedState, type ReachedHost } from '#observe/state.ts'
 
 /**
  * Keeps a node at `localhost` listening on all addresses until `listen` is set. Earlier releases configured it that

@@ -1,14 +1,14 @@
-import { allowedByAll } from '../inventory/allowed-names.ts'
-import type { Cluster, Node } from '../inventory/model.ts'
-import type { WireCredentials } from '../observe/network/tls-endpoints.ts'
+import { allowedByAll } from '#inventory/allowed-names.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import type { WireCredentials } from '#observe/network/tls-endpoints.ts'
+import { isSameCa } from '#pki/certificate.ts'
+import { namesHost } from '#pki/names-host.ts'
+import { reservedPeerName } from '#pki/peer-name.ts'
+import type { PeerNameStage } from '#pki/state.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { memberLeafName } from './certificate-names.ts'
-import { isSameCa } from '../pki/certificate.ts'
-import { namesHost } from '../pki/names-host.ts'
-import { reservedPeerName } from '../pki/peer-name.ts'
-import type { PeerNameStage } from '../pki/state.ts'
-import type { PkiStore } from '../pki/store.ts'
-import { usableClients } from './revoked-clients.ts'
 import { adminName, type NamedRequest } from './certificate-requests.ts'
+import { usableClients } from './revoked-clients.ts'
 
 /**
  * Whom the peer port admits. etcd applies no roles there, so an admitted client can read and change everything.

@@ -1,12 +1,12 @@
-import { isLoopback } from '../inventory/network/urls.ts'
-import type { Cluster, Node } from '../inventory/model.ts'
-import { clusterOn } from '../inventory/paths/cluster-on.ts'
-import { isVacant } from '../observe/vacant-hosts.ts'
-import { isSamePlace, type RecordedMember } from '../pki/state.ts'
-import type { PkiStore } from '../pki/store.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { isLoopback } from '#inventory/network/urls.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { mayBeMember } from '#observe/members.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
+import { isVacant } from '#observe/vacant-hosts.ts'
+import { isSamePlace, type RecordedMember } from '#pki/state.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { sharedLeafName } from './certificate-names.ts'
-import { mayBeMember } from '../observe/members.ts'
-import { reached, type ObservedState } from '../observe/state.ts'
 
 /**
  * Returns the members to record in `pki/`: the nodes of the inventory that etcd lists, and members that are no longer

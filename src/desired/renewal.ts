@@ -1,8 +1,8 @@
-import type { Cluster } from '../inventory/model.ts'
-import type { Certificate } from '../pki/certificate.ts'
-import { daysLeft, isInLastThird, isRequestDue } from '../pki/reissue.ts'
-import type { LeafKind } from '../pki/leaf.ts'
-import type { PkiStore, StoredLeaf } from '../pki/store.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { Certificate } from '#pki/certificate.ts'
+import type { LeafKind } from '#pki/leaf.ts'
+import { daysLeft, isInLastThird, isRequestDue } from '#pki/reissue.ts'
+import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import { isSignedElsewhere } from './signed-certificates.ts'
 
 /** Selects certificates to renew although they are still valid. */

@@ -1,7 +1,7 @@
-import { newestOf } from '../pki/client-files.ts'
-import { ownClient } from '../inventory/rules/all.ts'
-import type { LeafKind } from '../pki/leaf.ts'
-import type { PkiStore } from '../pki/store.ts'
+import { ownClient } from '#inventory/rules/all.ts'
+import { newestOf } from '#pki/client-files.ts'
+import type { LeafKind } from '#pki/leaf.ts'
+import type { PkiStore } from '#pki/store.ts'
 
 /** A revoked client gets no new certificate automatically: not from `up`, a renewal or a new CA. */
 export function isClientRevoked(store: PkiStore, { name, kind }: { name: string; kind: LeafKind }): boolean {

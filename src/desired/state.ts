@@ -1,12 +1,12 @@
-import type { Change, Stage, Step } from '../engine/playbook.ts'
-import type { Cluster, Node, NodeName } from '../inventory/model.ts'
+import type { Secret } from '#base/secret.ts'
+import type { FeatureFiles } from '#deployed/feature-files.ts'
+import type { Change, Stage, Step } from '#engine/playbook.ts'
+import type { SnapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
+import type { ObservedState, ReachedHost } from '#observe/state.ts'
+import type { ThrowawayRoot } from '#pki/throwaway-root.ts'
 import type { DesiredFile } from './file.ts'
-import type { ObservedState, ReachedHost } from '../observe/state.ts'
-import type { SnapshotStatus } from '../etcd/snapshot/snapshot-status.ts'
 import type { Formation } from './formation.ts'
-import type { FeatureFiles } from '../deployed/feature-files.ts'
-import type { Secret } from '../base/secret.ts'
-import type { ThrowawayRoot } from '../pki/throwaway-root.ts'
 
 /** The desired state of all hosts, computed from the inventory, `pki/` and the formation of the cluster. */
 export interface DesiredState {

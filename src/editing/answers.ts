@@ -1,13 +1,13 @@
 import { homedir } from 'node:os'
 import { dirname, isAbsolute, relative, resolve } from 'node:path'
 
-import { usageError, type DeployError } from '../base/errors.ts'
-import { suggestAsIs } from '../base/suggest.ts'
-import { pathText, type InventoryProblem } from '../inventory/mistakes/describe.ts'
-import type { AskPerson } from '../ui/ask.ts'
-import type { CommonOptions } from '../session/options.ts'
-import { nameProblem } from '../inventory/names.ts'
-import type { SecretOption } from '../inventory/define.ts'
+import { usageError, type DeployError } from '#base/errors.ts'
+import { suggestAsIs } from '#base/suggest.ts'
+import type { SecretOption } from '#inventory/define.ts'
+import { pathText, type InventoryProblem } from '#inventory/mistakes/describe.ts'
+import { nameProblem } from '#inventory/names.ts'
+import type { CommonOptions } from '#session/options.ts'
+import type { AskPerson } from '#ui/ask.ts'
 
 export interface InitOptions extends CommonOptions {
   cluster?: string

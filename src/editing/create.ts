@@ -1,10 +1,11 @@
 import { lstat, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { createFile } from '../base/durable-files.ts'
-import { DeployError, usageError } from '../base/errors.ts'
-import type { Cluster } from '../inventory/model.ts'
-import { tryInventory } from '../inventory/trial.ts'
+
+import { createFile } from '#base/durable-files.ts'
+import { DeployError, usageError } from '#base/errors.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { tryInventory } from '#inventory/trial.ts'
 
 /**
  * Refuses a name that is no inventory, and never overwrites a file. Returns the path without links, such as /tmp on

@@ -1,8 +1,8 @@
-import { usageError } from '../base/errors.ts'
-import { suggestAsIs } from '../base/suggest.ts'
-import type { StateOptions } from '../inventory/define.ts'
+import { usageError } from '#base/errors.ts'
+import { suggestAsIs } from '#base/suggest.ts'
+import type { StateOptions } from '#inventory/define.ts'
+import type { AskPerson } from '#ui/ask.ts'
 import { secretIn } from './answers.ts'
-import type { AskPerson } from '../ui/ask.ts'
 
 /** For a new inventory: returns the `state` that `--state` names, or offers it if `ask` is given. */
 export async function offeredState(

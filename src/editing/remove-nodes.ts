@@ -1,12 +1,12 @@
-import { pathText } from '../inventory/mistakes/describe.ts'
-import type { Cluster, Delivery, Node } from '../inventory/model.ts'
-import { removeFromSource } from '../inventory/source/remove.ts'
-import { withoutEdit, type ReplacedLines } from '../inventory/source/replaced-lines.ts'
-import { withoutNode } from '../inventory/without-node.ts'
+import { pathText } from '#inventory/mistakes/describe.ts'
+import type { Cluster, Delivery, Node } from '#inventory/model.ts'
+import { sameEndpoints } from '#inventory/move.ts'
+import type { Edited } from '#inventory/source/edit.ts'
+import { nodeEntry } from '#inventory/source/node-entry.ts'
+import { removeFromSource } from '#inventory/source/remove.ts'
+import { withoutEdit, type ReplacedLines } from '#inventory/source/replaced-lines.ts'
+import { withoutNode } from '#inventory/without-node.ts'
 import { changeInventoryFile, type Editing } from './edit.ts'
-import { nodeEntry } from '../inventory/source/node-entry.ts'
-import { sameEndpoints } from '../inventory/move.ts'
-import type { Edited } from '../inventory/source/edit.ts'
 
 /** If code creates the nodes, this returns `computed` and prints a warning with the edits that the user must make. */
 export async function removeFromInventory(

@@ -1,10 +1,10 @@
-import { readInventory } from '../inventory/load.ts'
-import { examineInventory } from '../inventory/resolve.ts'
-import { withEdits } from '../inventory/source/with-edits.ts'
-import { DeployError, exitCode, combineErrors } from '../base/errors.ts'
-import { pathText } from '../inventory/mistakes/describe.ts'
-import type { InventoryEdit } from '../inventory/source/edit.ts'
-import type { Cluster } from '../inventory/model.ts'
+import { DeployError, exitCode, combineErrors } from '#base/errors.ts'
+import { readInventory } from '#inventory/load.ts'
+import { pathText } from '#inventory/mistakes/describe.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { examineInventory } from '#inventory/resolve.ts'
+import type { InventoryEdit } from '#inventory/source/edit.ts'
+import { withEdits } from '#inventory/source/with-edits.ts'
 
 /** Returns the cluster that the edits would produce, even if code computes the values. Throws if it is invalid. */
 export async function afterEdits(

@@ -1,10 +1,10 @@
 import pLimit from 'p-limit'
 
-import { withoutNewFiles } from '../base/diff.ts'
-import { DeployError, type ErrorFacts } from '../base/errors.ts'
+import { withoutNewFiles } from '#base/diff.ts'
+import { DeployError, type ErrorFacts } from '#base/errors.ts'
 import { collectProbes, hostOf } from './observe.ts'
-import type { Change, HostReading } from './playbook.ts'
 import type { Wave } from './plan.ts'
+import type { Change, HostReading } from './playbook.ts'
 import type { Observer, Writer } from './run-context.ts'
 import { scriptFailure } from './script-failure.ts'
 

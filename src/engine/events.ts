@@ -1,4 +1,4 @@
-import type { ErrorFacts, ErrorJson } from '../base/errors.ts'
+import type { ErrorFacts, ErrorJson } from '#base/errors.ts'
 
 /**
  * All output of a run, for the renderers in src/ui and for `--json`, whose lines add `time` (RFC 3339) and `v` (schema

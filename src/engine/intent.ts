@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto'
 
-import { DeployError } from '../base/errors.ts'
-import { shellFile } from '../base/shell-file.ts'
-import { runScript } from './run-script.ts'
-import type { Connection, Script } from '../host/host.ts'
-import type { Writer } from './run-context.ts'
-import { scriptFailure } from './script-failure.ts'
-import { operationText, type LocalRecord, type OperationRecord } from './operation.ts'
+import { DeployError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import type { Connection, Script } from '#host/host.ts'
 import { takeLocks } from './locks.ts'
+import { operationText, type LocalRecord, type OperationRecord } from './operation.ts'
 import type { HostReading } from './playbook.ts'
+import type { Writer } from './run-context.ts'
+import { runScript } from './run-script.ts'
+import { scriptFailure } from './script-failure.ts'
 
 /** An operation record and the places where it is kept. */
 export interface Intent {

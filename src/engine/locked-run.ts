@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { combineErrors, DeployError, DeployErrors } from '../base/errors.ts'
-import { suggest } from '../base/suggest.ts'
+import { combineErrors, DeployError, DeployErrors } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
 import { apply } from './apply.ts'
 import type { Emit } from './events.ts'
+import { endIntent, writeRecord } from './intent.ts'
 import type { Locks } from './locks.ts'
 import { observe } from './observe.ts'
-import { endIntent, writeRecord } from './intent.ts'
-import { refuse } from './refuse.ts'
 import { narrow, nextWave, stageAt, type Wave } from './plan.ts'
 import type { Change, HostReading, Probe, Stage, Provider } from './playbook.ts'
+import { refuse } from './refuse.ts'
 import type { Outcome, RunContext } from './run-context.ts'
 
 /** Applies the stages while this run holds the locks of all hosts. */

@@ -1,5 +1,5 @@
-import { DeployError, exitCode, refusedError } from '../base/errors.ts'
-import type { Connection, Fence, Locked } from '../host/host.ts'
+import { DeployError, exitCode, refusedError } from '#base/errors.ts'
+import type { Connection, Fence, Locked } from '#host/host.ts'
 import { collectProbes, hostOf } from './observe.ts'
 import type { HostReading } from './playbook.ts'
 import type { Observer } from './run-context.ts'

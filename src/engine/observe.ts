@@ -1,6 +1,6 @@
 import pLimit from 'p-limit'
 
-import type { Connection, Host, RunResult, Script } from '../host/host.ts'
+import type { Connection, Host, RunResult, Script } from '#host/host.ts'
 import type { HostReading, Probe, ProbeOutput } from './playbook.ts'
 import type { Observer } from './run-context.ts'
 

@@ -1,4 +1,4 @@
-import { storedSuggestion, suggest } from '../base/suggest.ts'
+import { storedSuggestion, suggest } from '#base/suggest.ts'
 
 /**
  * The record of an operation with several stages, from before the first change until after the last. It holds no

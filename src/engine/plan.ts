@@ -1,4 +1,4 @@
-import { DeployError } from '../base/errors.ts'
+import { DeployError } from '#base/errors.ts'
 import type { Change, Stage, Step } from './playbook.ts'
 
 /** Changes that are applied together. A change that takes a member down is always alone. */

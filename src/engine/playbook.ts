@@ -1,5 +1,5 @@
-import type { ErrorFacts } from '../base/errors.ts'
-import type { Script } from '../host/host.ts'
+import type { ErrorFacts } from '#base/errors.ts'
+import type { Script } from '#host/host.ts'
 import type { Problem } from './problem.ts'
 
 /** A shell script that reads a host and changes nothing. */

@@ -1,4 +1,4 @@
-import { DeployError, refusedError, type ErrorFacts } from '../base/errors.ts'
+import { DeployError, refusedError, type ErrorFacts } from '#base/errors.ts'
 
 /** A reason to refuse the run before it changes anything, or a warning. */
 export interface Problem {

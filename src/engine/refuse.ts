@@ -1,4 +1,4 @@
-import { combineErrors, warningOf } from '../base/errors.ts'
+import { combineErrors, warningOf } from '#base/errors.ts'
 import type { Emit } from './events.ts'
 import type { Problem } from './problem.ts'
 

@@ -1,4 +1,4 @@
-import type { Connection, Fence } from '../host/host.ts'
+import type { Connection, Fence } from '#host/host.ts'
 import type { Ask, Emit } from './events.ts'
 import type { Intent } from './intent.ts'
 import type { Probe } from './playbook.ts'

@@ -1,4 +1,4 @@
-import type { Host, RunOptions, Script } from '../host/host.ts'
+import type { Host, RunOptions, Script } from '#host/host.ts'
 
 export interface ScriptResult {
   /** -1 if the script did not run. */

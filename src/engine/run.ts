@@ -1,10 +1,10 @@
-import { DeployError, exitCode } from '../base/errors.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
 import { runLocked } from './locked-run.ts'
 import { takeLocks } from './locks.ts'
 import { observe } from './observe.ts'
-import { refuse } from './refuse.ts'
 import { stageAt } from './plan.ts'
 import type { Stage, Provider } from './playbook.ts'
+import { refuse } from './refuse.ts'
 import type { Outcome, RunContext } from './run-context.ts'
 
 /** Observes the hosts, applies the next wave and observes them again, until every stage is reached. */

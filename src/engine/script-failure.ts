@@ -1,4 +1,4 @@
-import type { ErrorFacts } from '../base/errors.ts'
+import type { ErrorFacts } from '#base/errors.ts'
 
 /** Describes a failure whose cause only the host's message shows, such as a full disk or a read-only file system. */
 export function scriptFailure(

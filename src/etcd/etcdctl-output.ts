@@ -1,6 +1,6 @@
 import * as z from 'zod'
 
-import { plainWord } from '../base/plain-word.ts'
+import { plainWord } from '#base/plain-word.ts'
 import { reportedVersion } from './releases/reported-version.ts'
 import { isPlainUrl } from './reported-url.ts'
 

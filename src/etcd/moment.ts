@@ -1,4 +1,4 @@
-import { usageError } from '../base/errors.ts'
+import { usageError } from '#base/errors.ts'
 
 /** A point in the past of a cluster, as the user has named it. */
 export type Moment = TimeMoment | { kind: 'revision'; revision: number }

@@ -1,6 +1,6 @@
-import { placeIn } from '../etcd/reported-url.ts'
-import { isWildcard } from '../inventory/network/urls.ts'
-import type { Certificate } from '../pki/certificate.ts'
+import { placeIn } from '#etcd/reported-url.ts'
+import { isWildcard } from '#inventory/network/urls.ts'
+import type { Certificate } from '#pki/certificate.ts'
 import { admits, caFileOf, issuerOf } from './admission.ts'
 import { certificateAt, fileOf, type CertificateFile, type FoundEtcd } from './etcd.ts'
 

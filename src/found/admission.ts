@@ -1,8 +1,8 @@
-import { atLeast } from '../etcd/releases/versions.ts'
-import { signedBy, type Certificate } from '../pki/certificate.ts'
-import { namesHost } from '../pki/names-host.ts'
-import { readCrl } from '../pki/revocation/read-crl.ts'
-import type { Revocation } from '../pki/state.ts'
+import { atLeast } from '#etcd/releases/versions.ts'
+import { signedBy, type Certificate } from '#pki/certificate.ts'
+import { namesHost } from '#pki/names-host.ts'
+import { readCrl } from '#pki/revocation/read-crl.ts'
+import type { Revocation } from '#pki/state.ts'
 import { certificateAt, fileOf, type CertificateFile, type FoundEtcd } from './etcd.ts'
 import type { FoundSettings } from './settings.ts'
 

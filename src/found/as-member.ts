@@ -1,4 +1,4 @@
-import type { FoundMember } from '../etcd/found-member.ts'
+import type { FoundMember } from '#etcd/found-member.ts'
 import { accessTo, keyOf } from './access.ts'
 import type { FoundEtcd } from './etcd.ts'
 

@@ -1,5 +1,5 @@
-import { flagIn } from '../etcd/settings/flag-defaults.ts'
-import { atLeast, minorSeries } from '../etcd/releases/versions.ts'
+import { atLeast, minorSeries } from '#etcd/releases/versions.ts'
+import { flagIn } from '#etcd/settings/flag-defaults.ts'
 import type { ParseYaml, ReadSettings } from './settings.ts'
 
 /** A key of the configuration file for which etcd has no flag. */

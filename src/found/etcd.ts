@@ -1,5 +1,6 @@
 import { isAbsolute, join, normalize } from 'node:path/posix'
-import { readCertificates, type Certificate } from '../pki/certificate.ts'
+
+import { readCertificates, type Certificate } from '#pki/certificate.ts'
 import type { FoundProcess } from './processes.ts'
 import { settingsOf, type FoundSettings } from './settings.ts'
 

@@ -1,12 +1,12 @@
-import { layoutOf } from '../deployed/layout.ts'
-import { clusterOn } from '../inventory/paths/cluster-on.ts'
-import type { Cluster, Node } from '../inventory/model.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { heldData } from '#observe/foreign/held-data.ts'
+import { observeHosts, type ObserveContext } from '#observe/hosts.ts'
+import type { ProbeOf } from '#observe/probe/parsed.ts'
+import { reached, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import { asMember } from './as-member.ts'
 import { findEtcd } from './find-etcd.ts'
-import { observeHosts, type ObserveContext } from '../observe/hosts.ts'
-import { heldData } from '../observe/foreign/held-data.ts'
-import { reached, type ObservedState, type ReachedHost } from '../observe/state.ts'
-import type { ProbeOf } from '../observe/probe/parsed.ts'
 
 /**
  * Reads all hosts, also with members that another tool has set up: the returned cluster tells how to reach these. Only

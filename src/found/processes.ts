@@ -1,7 +1,7 @@
-import { unitName, type Starter } from '../etcd/found-member.ts'
-import { readLogIds, type LogIds } from '../etcd/log-ids.ts'
-import { reportedVersion } from '../etcd/releases/reported-version.ts'
-import { withoutUtf16 } from '../base/text-file.ts'
+import { withoutUtf16 } from '#base/text-file.ts'
+import { unitName, type Starter } from '#etcd/found-member.ts'
+import { readLogIds, type LogIds } from '#etcd/log-ids.ts'
+import { reportedVersion } from '#etcd/releases/reported-version.ts'
 import { sharedWith, taskOf } from './shared-unit.ts'
 
 /** An etcd that runs on a host, as `find-etcd.sh` reports it. */

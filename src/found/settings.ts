@@ -1,5 +1,5 @@
-import { flagIn } from '../etcd/settings/flag-defaults.ts'
-import { flags, type Flag, type FlagName } from '../etcd/settings/flags.ts'
+import { flagIn } from '#etcd/settings/flag-defaults.ts'
+import { flags, type Flag, type FlagName } from '#etcd/settings/flags.ts'
 import { fromFile } from './config-file.ts'
 import type { FoundProcess } from './processes.ts'
 

@@ -1,4 +1,4 @@
-import type { SshTarget } from '../inventory/model.ts'
+import type { SshTarget } from '#inventory/model.ts'
 
 /** A logged-in SSH connection of either transport. */
 export interface Connected {

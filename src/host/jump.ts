@@ -1,9 +1,9 @@
-import { unlessAborted } from './unless-aborted.ts'
-import { DeployError, HostSilent } from '../base/errors.ts'
-import type { SshTarget } from '../inventory/model.ts'
-import type { Attempting } from './ssh2/client.ts'
+import { DeployError, HostSilent } from '#base/errors.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import type { Connected } from './connected.ts'
+import type { Attempting } from './ssh2/client.ts'
 import type { Transport } from './transport.ts'
+import { unlessAborted } from './unless-aborted.ts'
 
 /** The route to a target. If it leads through jump hosts, they are already logged in. */
 export interface Route<Way> {

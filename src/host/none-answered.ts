@@ -1,5 +1,5 @@
-import { DeployError, exitCode, HostSilent } from '../base/errors.ts'
-import type { SshTarget } from '../inventory/model.ts'
+import { DeployError, exitCode, HostSilent } from '#base/errors.ts'
+import type { SshTarget } from '#inventory/model.ts'
 
 /** A failed login at one of a host's addresses. */
 export interface Failure {

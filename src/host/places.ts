@@ -1,13 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { DeployError } from '../base/errors.ts'
-import type { SshTarget } from '../inventory/model.ts'
-import { preferredSuccess } from './preferred-success.ts'
-import type { Attempting, LoginOptions } from './ssh2/client.ts'
-import { confirmOnce } from './known-hosts/confirm-once.ts'
-import { lookUp } from './known-hosts/host-key.ts'
+
+import { DeployError } from '#base/errors.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import type { Connected } from './connected.ts'
 import type { FindRoute } from './jump.ts'
+import { confirmOnce } from './known-hosts/confirm-once.ts'
+import { lookUp } from './known-hosts/host-key.ts'
 import { noneAnswered, type Failure } from './none-answered.ts'
+import { preferredSuccess } from './preferred-success.ts'
+import type { Attempting, LoginOptions } from './ssh2/client.ts'
 import type { Transport } from './transport.ts'
 
 /**

@@ -1,9 +1,9 @@
-import type { SshTarget } from '../inventory/model.ts'
-import type { Attempting } from './ssh2/client.ts'
-import type { Escalation } from './shell/command.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import type { Connected } from './connected.ts'
 import type { Host } from './host.ts'
+import type { Escalation } from './shell/command.ts'
 import type { Reports } from './shell/shell.ts'
+import type { Attempting } from './ssh2/client.ts'
 
 /** An SSH client: the ssh2 library or the installed OpenSSH. `Way` describes how it reaches an sshd. */
 export interface Transport<C extends Connected, Way> {

@@ -1,10 +1,10 @@
+import { checkVersion } from '#etcd/releases/versions.ts'
+import { checkSettings } from '#etcd/settings/settings.ts'
 import { allowedByAll, allowedNameFlags } from './allowed-names.ts'
-import { checkSettings } from '../etcd/settings/settings.ts'
-import { checkVersion } from '../etcd/releases/versions.ts'
-import { sanProblem } from './network/address.ts'
 import type { Inventory } from './define.ts'
 import type { InventoryProblem } from './mistakes/describe.ts'
 import { subjectProblem } from './names.ts'
+import { sanProblem } from './network/address.ts'
 import type { Partly } from './partly.ts'
 
 type Values = Readonly<Record<string, string>>

@@ -1,6 +1,5 @@
-import { checkSettings } from '../etcd/settings/settings.ts'
-import { checkVersion } from '../etcd/releases/versions.ts'
-import { canonicalAddress } from './network/address.ts'
+import { checkVersion } from '#etcd/releases/versions.ts'
+import { checkSettings } from '#etcd/settings/settings.ts'
 import type {
   AuthOptions,
   BackupOptions,
@@ -11,12 +10,8 @@ import type {
   NodeOptions,
   TimeoutOptions,
 } from './define.ts'
-import { machineName } from './rules/deliveries.ts'
 import { intervalS, timeoutMs } from './duration.ts'
-import { endpoint } from './network/endpoint.ts'
 import { parseJump } from './jump-text.ts'
-import { canonicalPath } from './paths/host-path.ts'
-import { localPath } from './paths/local-path.ts'
 import type {
   Auth,
   AuthUser,
@@ -31,12 +26,17 @@ import type {
   Timeouts,
   Tls,
 } from './model.ts'
+import { canonicalAddress } from './network/address.ts'
+import { endpoint } from './network/endpoint.ts'
+import { canonicalPath } from './paths/host-path.ts'
+import { localPath } from './paths/local-path.ts'
 import { defaultPaths, pathOptions } from './paths/path-presets.ts'
 import { installedFolders } from './paths/path-rules.ts'
 import { plainOf } from './plain-keys.ts'
+import { machineName } from './rules/deliveries.ts'
+import { signerOf } from './rules/signer.ts'
 import { secretSource } from './secret-source.ts'
 import { sshTarget, type Surroundings } from './ssh.ts'
-import { signerOf } from './rules/signer.ts'
 
 /** Fills in defaults and converts units. The inventory must have passed all checks. */
 export function cluster(inventory: Inventory, warnings: string[], at: Surroundings): Cluster {

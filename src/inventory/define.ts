@@ -1,4 +1,4 @@
-import type { Settings } from '../etcd/settings/settings.ts'
+import type { Settings } from '#etcd/settings/settings.ts'
 import type { PathPreset } from './paths/path-presets.ts'
 
 /** Adds types to an inventory, so that your editor completes and checks it. Returns it unchanged. */

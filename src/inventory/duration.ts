@@ -1,4 +1,4 @@
-import { durationMs } from '../etcd/settings/units.ts'
+import { durationMs } from '#etcd/settings/units.ts'
 
 /** Converts `90_000`, `'90s'` or `'1m30s'` to milliseconds. Returns undefined for anything else. */
 export function timeoutMs(value: number | string): number | undefined {

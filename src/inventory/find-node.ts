@@ -1,6 +1,6 @@
-import { usageError } from '../base/errors.ts'
+import { usageError } from '#base/errors.ts'
+import { nearest } from '#base/nearest.ts'
 import type { Cluster, Node } from './model.ts'
-import { nearest } from '../base/nearest.ts'
 
 /** Returns the node that the command line names. `option` and `next` complete the error message. */
 export function nodeNamed(

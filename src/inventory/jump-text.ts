@@ -1,5 +1,5 @@
-import { sshHostProblem } from './network/address.ts'
 import { loginProblem } from './names.ts'
+import { sshHostProblem } from './network/address.ts'
 
 export interface JumpText {
   user?: string

@@ -1,8 +1,10 @@
 import { lstat, stat } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
+
 import { cosmiconfig } from 'cosmiconfig'
-import { exitCode, usageError, DeployError } from '../base/errors.ts'
-import { suggestAsIs } from '../base/suggest.ts'
+
+import { exitCode, usageError, DeployError } from '#base/errors.ts'
+import { suggestAsIs } from '#base/suggest.ts'
 import { loadJson } from './loading/json.ts'
 import { loadModule } from './loading/module.ts'
 import type { Cluster } from './model.ts'

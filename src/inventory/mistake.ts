@@ -1,4 +1,4 @@
-import { DeployError, exitCode, type ErrorFacts } from '../base/errors.ts'
+import { DeployError, exitCode, type ErrorFacts } from '#base/errors.ts'
 import type { Path } from './schema-keys.ts'
 
 export interface InventoryPlace {

@@ -1,5 +1,5 @@
-import type { FoundMember } from '../etcd/found-member.ts'
-import type { Secret } from '../base/secret.ts'
+import type { Secret } from '#base/secret.ts'
+import type { FoundMember } from '#etcd/found-member.ts'
 import type { ClientCertificateOptions, RoleOptions, SubjectOptions } from './define.ts'
 import type { Plain } from './plain-keys.ts'
 

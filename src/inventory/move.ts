@@ -1,8 +1,8 @@
-import { usageError } from '../base/errors.ts'
-import { listensOf } from './network/urls.ts'
+import { usageError } from '#base/errors.ts'
+import type { Endpoints, NodeName, PeerEndpoint, SshTarget } from './model.ts'
 import { isAddress } from './network/address.ts'
 import { defaultListen } from './network/endpoint.ts'
-import type { Endpoints, NodeName, PeerEndpoint, SshTarget } from './model.ts'
+import { listensOf } from './network/urls.ts'
 
 /** A member whose address, DNS name or port changes. */
 export interface Move {

@@ -1,4 +1,5 @@
 import type { z } from 'zod'
+
 import { schema } from './schema.ts'
 
 export type Path = readonly PropertyKey[]

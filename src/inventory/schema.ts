@@ -1,15 +1,16 @@
 import { z } from 'zod'
-import type { Settings } from '../etcd/settings/settings.ts'
-import { addressProblem, listenProblem, quoted, sanProblem, sshHostProblem } from './network/address.ts'
+
+import type { Settings } from '#etcd/settings/settings.ts'
 import { authNameProblem, keyProblem } from './auth-names.ts'
 import { intervalS, timeoutProblem } from './duration.ts'
-import { hostPathProblem, ownFolderProblem } from './paths/host-path.ts'
 import { jumpProblem } from './jump-text.ts'
-import { localPathProblem, mirrorProblem, privateKeyProblem } from './paths/local-path.ts'
-import type { Partly } from './partly.ts'
-import type { Sections } from './plain-keys.ts'
-import { pathPresets } from './paths/path-presets.ts'
 import { accountProblem, dropInProblem, loginProblem, nameProblem, subjectProblem, unitNameProblem } from './names.ts'
+import { addressProblem, listenProblem, quoted, sanProblem, sshHostProblem } from './network/address.ts'
+import type { Partly } from './partly.ts'
+import { hostPathProblem, ownFolderProblem } from './paths/host-path.ts'
+import { localPathProblem, mirrorProblem, privateKeyProblem } from './paths/local-path.ts'
+import { pathPresets } from './paths/path-presets.ts'
+import type { Sections } from './plain-keys.ts'
 import { signedKinds, signedKindsProblem, signWithProblem } from './rules/signer.ts'
 
 const text = (problem: (value: string) => string | undefined) => z.string().check(refused(problem))

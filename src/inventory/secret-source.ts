@@ -1,6 +1,6 @@
 import type { SecretOption } from './define.ts'
-import { localPath } from './paths/local-path.ts'
 import type { SecretSource } from './model.ts'
+import { localPath } from './paths/local-path.ts'
 import type { Surroundings } from './ssh.ts'
 
 /** Resolves the source of a secret. `label` is the text of the prompt. */

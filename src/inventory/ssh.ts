@@ -1,8 +1,8 @@
-import { defaultPorts } from './rules/addresses.ts'
 import type { JumpOptions, Jump, SshOptions } from './define.ts'
 import { parseJump } from './jump-text.ts'
-import { localPath } from './paths/local-path.ts'
 import type { SshKey, SshTarget } from './model.ts'
+import { localPath } from './paths/local-path.ts'
+import { defaultPorts } from './rules/addresses.ts'
 import { secretSource } from './secret-source.ts'
 
 /** What the defaults of an inventory depend on. Passed as a parameter, so that tests can replace the controller. */

@@ -1,5 +1,5 @@
-import { canonicalAddress } from './network/address.ts'
 import type { Cluster } from './model.ts'
+import { canonicalAddress } from './network/address.ts'
 
 /** Finds old addresses that an edited inventory still contains, for example in comments, with their line numbers. */
 export function stillNamed(

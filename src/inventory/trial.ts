@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, extname, join } from 'node:path'
 
-import { DeployError } from '../base/errors.ts'
+import { DeployError } from '#base/errors.ts'
 import { readInventory } from './load.ts'
 import type { Cluster } from './model.ts'
 import { examineInventory, refusal } from './resolve.ts'

@@ -1,6 +1,6 @@
-import type { DesiredState } from '../desired/state.ts'
-import { withOtherPassword } from '../observe/login.ts'
-import type { ObservedState } from '../observe/state.ts'
+import type { DesiredState } from '#desired/state.ts'
+import { withOtherPassword } from '#observe/login.ts'
+import type { ObservedState } from '#observe/state.ts'
 import { desiredPassword, type LoginSources } from './desired-password.ts'
 
 export type DesiredLogin = (observed: ObservedState) => Promise<Pick<DesiredState, 'rootPassword' | 'throwawayRoot'>>
@@ -11,7 +11,7 @@ export function desiredLogin(sources: LoginSources, { isRestore }: { isRestore: 
   return async (observed) => {
     const rootPassword = await passwordOf(observed)
     if (!isRestore || withOtherPassword(sources.cluster, observed) === undefined) return { rootPassword }
-    const { makeThrowawayRoot } = await import('../pki/throwaway-root.ts')
+    const { makeThrowawayRoot } = await import('#pki/throwaway-root.ts')
     return { rootPassword, throwawayRoot: await makeThrowawayRoot() }
   }
 }

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto'
 
-import { DeployError } from '../base/errors.ts'
-import { shellFile } from '../base/shell-file.ts'
-import { bytesContent } from '../desired/file.ts'
-import { runScript } from '../engine/run-script.ts'
-import type { Host } from '../host/host.ts'
+import { DeployError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { bytesContent } from '#desired/file.ts'
+import { runScript } from '#engine/run-script.ts'
+import type { Host } from '#host/host.ts'
 
 /** Secrets that a host has only as long as the controller is connected. */
 export interface Loan {

@@ -1,7 +1,7 @@
-import { Secret } from '../base/secret.ts'
-import { loginProgram } from '../deployed/login/program.ts'
-import type { Connection, Host, RunOptions, RunResult, Script } from '../host/host.ts'
-import { loginIn } from '../observe/parse/login.ts'
+import { Secret } from '#base/secret.ts'
+import { loginProgram } from '#deployed/login/program.ts'
+import type { Connection, Host, RunOptions, RunResult, Script } from '#host/host.ts'
+import { loginIn } from '#observe/parse/login.ts'
 import { lend, newLoanFolder } from './lend.ts'
 import { declaredPassword, keptPassword, type PasswordSources } from './passwords.ts'
 

@@ -1,8 +1,8 @@
-import { DeployError, exitCode, refusedError } from '../base/errors.ts'
-import { root } from '../inventory/auth-names.ts'
-import { secretText } from '../inventory/explain/entry.ts'
-import type { SecretSource } from '../inventory/model.ts'
-import type { Session } from '../session/session.ts'
+import { DeployError, exitCode, refusedError } from '#base/errors.ts'
+import { root } from '#inventory/auth-names.ts'
+import { secretText } from '#inventory/explain/entry.ts'
+import type { SecretSource } from '#inventory/model.ts'
+import type { Session } from '#session/session.ts'
 import { replacementOf, type Replacement } from './password-history.ts'
 
 type Asking = Pick<Session, 'cluster' | 'ask' | 'emit'>

@@ -1,10 +1,11 @@
 import { randomBytes, scrypt } from 'node:crypto'
 import { hostname } from 'node:os'
 import { promisify } from 'node:util'
+
 import { z } from 'zod'
 
-import { administrator } from '../base/own-user.ts'
-import type { Secret } from '../base/secret.ts'
+import { administrator } from '#base/own-user.ts'
+import type { Secret } from '#base/secret.ts'
 import { storedFile, type PkiFolder } from './stored-file.ts'
 
 /** Who has replaced a password, and when. Both are empty if an older release has done it. */

@@ -1,11 +1,11 @@
 import { scrypt } from 'node:crypto'
 import { promisify } from 'node:util'
 
-import { DeployError } from '../base/errors.ts'
-import { Secret } from '../base/secret.ts'
-import { loginLayoutOf } from '../deployed/login/layout.ts'
-import type { Connection } from '../host/host.ts'
-import type { Cluster, RevealSecret } from '../inventory/model.ts'
+import { DeployError } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
+import { loginLayoutOf } from '#deployed/login/layout.ts'
+import type { Connection } from '#host/host.ts'
+import type { Cluster, RevealSecret } from '#inventory/model.ts'
 
 /** The content of a host's file with the password of root. */
 export type PasswordFile = Secret<Uint8Array>

@@ -1,12 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+
 import type { z } from 'zod'
 
-import { writeFiles } from '../base/durable-files.ts'
-import { refusedError } from '../base/errors.ts'
-import { hasCode } from '../pki/publish.ts'
-import type { PkiStore } from '../pki/store.ts'
-import { refuseUnwritable } from '../pki/writable.ts'
+import { writeFiles } from '#base/durable-files.ts'
+import { refusedError } from '#base/errors.ts'
+import { hasCode } from '#pki/publish.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { refuseUnwritable } from '#pki/writable.ts'
 
 export type PkiFolder = Pick<PkiStore, 'folder'>
 

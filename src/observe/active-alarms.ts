@@ -1,4 +1,4 @@
-import type { Alarm } from '../etcd/etcdctl-output.ts'
+import type { Alarm } from '#etcd/etcdctl-output.ts'
 import { isHealthy } from './members.ts'
 import { reachedHosts, withHost, type ObservedState } from './state.ts'
 

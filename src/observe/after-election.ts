@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { quorumOf } from '../etcd/quorum.ts'
-import type { Cluster } from '../inventory/model.ts'
-import { memberHost, voters } from './members.ts'
+
+import { quorumOf } from '#etcd/quorum.ts'
+import type { Cluster } from '#inventory/model.ts'
 import { observeHosts, type ObserveContext } from './hosts.ts'
+import { memberHost, voters } from './members.ts'
 import type { ObservedState } from './state.ts'
 
 /**

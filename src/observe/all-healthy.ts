@@ -1,4 +1,4 @@
-import type { Cluster } from '../inventory/model.ts'
+import type { Cluster } from '#inventory/model.ts'
 import { isHealthy } from './members.ts'
 import { reached, type ObservedState } from './state.ts'
 

@@ -1,17 +1,17 @@
-import { runScript } from '../engine/run-script.ts'
-import type { Host, Script } from '../host/host.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { runScript } from '#engine/run-script.ts'
 import {
   parseAlarms,
   parseEndpointHealth,
   parseEndpointStatus,
   type Alarm,
   type EndpointStatus,
-} from '../etcd/etcdctl-output.ts'
-import type { Cluster, Node } from '../inventory/model.ts'
+} from '#etcd/etcdctl-output.ts'
+import type { Host, Script } from '#host/host.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
 import { memberAccess } from './etcdctl-shell.ts'
 import { isHealthy } from './members.ts'
 import { reached, type ObservedState } from './state.ts'
-import { shellFile } from '../base/shell-file.ts'
 
 /** The answers of one healthy member about the cluster, and about members whose hosts are unreachable. */
 export interface ClusterAnswers {

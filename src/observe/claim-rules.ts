@@ -1,8 +1,8 @@
 import type { ZodType } from 'zod'
 
-import type { Suggestion } from '../base/suggest.ts'
-import type { OperationRecord } from '../engine/operation.ts'
-import type { Cluster } from '../inventory/model.ts'
+import type { Suggestion } from '#base/suggest.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import type { Cluster } from '#inventory/model.ts'
 import type { Values } from './parse/values.ts'
 
 /**

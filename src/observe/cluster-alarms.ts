@@ -1,7 +1,7 @@
-import { suggest } from '../base/suggest.ts'
-import type { Alarm } from '../etcd/etcdctl-output.ts'
-import { sudoEtcdctl } from '../deployed/service/sudo-etcdctl.ts'
-import type { Cluster } from '../inventory/model.ts'
+import { suggest } from '#base/suggest.ts'
+import { sudoEtcdctl } from '#deployed/service/sudo-etcdctl.ts'
+import type { Alarm } from '#etcd/etcdctl-output.ts'
+import type { Cluster } from '#inventory/model.ts'
 
 export interface AlarmedMember {
   name: string

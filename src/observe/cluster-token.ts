@@ -1,7 +1,7 @@
-import { plainWord } from '../base/plain-word.ts'
-import { layoutOf } from '../deployed/layout.ts'
-import { envValues } from '../etcd/settings/env-file.ts'
-import type { Cluster } from '../inventory/model.ts'
+import { plainWord } from '#base/plain-word.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { envValues } from '#etcd/settings/env-file.ts'
+import type { Cluster } from '#inventory/model.ts'
 import type { ReachedHost } from './state.ts'
 
 /** The token in a host's settings must be a plain word, as it is copied to `pki/` and to other hosts' settings. */

@@ -1,9 +1,9 @@
-import { listeningAt } from '../inventory/network/listening.ts'
-import { placeIn } from '../etcd/reported-url.ts'
-import { envValues } from '../etcd/settings/env-file.ts'
-import { layoutOf } from '../deployed/layout.ts'
-import { canonicalAddress } from '../inventory/network/address.ts'
-import type { Cluster, Endpoints } from '../inventory/model.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { placeIn } from '#etcd/reported-url.ts'
+import { envValues } from '#etcd/settings/env-file.ts'
+import type { Cluster, Endpoints } from '#inventory/model.ts'
+import { canonicalAddress } from '#inventory/network/address.ts'
+import { listeningAt } from '#inventory/network/listening.ts'
 import type { ReachedHost } from './state.ts'
 
 /** The member's endpoints in its settings file; undefined if that file is missing or incomplete. */

@@ -1,6 +1,6 @@
-import { layoutOf } from '../deployed/layout.ts'
-import { localClientUrl } from '../inventory/network/urls.ts'
-import type { Cluster, Node } from '../inventory/model.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { localClientUrl } from '#inventory/network/urls.ts'
 
 /** The arguments of use-member.sh, in their order. */
 export function memberAccess(cluster: Cluster, node: Node): string[] {

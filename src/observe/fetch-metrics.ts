@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { gunzipSync } from 'node:zlib'
 
-import { parseMetrics, type MemberMetrics } from '../etcd/metrics.ts'
+import { parseMetrics, type MemberMetrics } from '#etcd/metrics.ts'
 import { request } from './http-request.ts'
 
 export async function fetchMetrics(socket: Duplex, signal: AbortSignal): Promise<MemberMetrics | undefined> {

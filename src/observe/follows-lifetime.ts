@@ -1,5 +1,5 @@
-import { layoutOf } from '../deployed/layout.ts'
-import type { Cluster } from '../inventory/model.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { Cluster } from '#inventory/model.ts'
 import { reachedHosts, type ObservedState } from './state.ts'
 
 /**

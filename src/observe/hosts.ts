@@ -1,14 +1,14 @@
-import type { Emit } from '../engine/events.ts'
-import { observe } from '../engine/observe.ts'
-import type { Connection } from '../host/host.ts'
-import { clusterOn } from '../inventory/paths/cluster-on.ts'
-import type { Cluster } from '../inventory/model.ts'
-import { commandTimeout } from '../inventory/timeouts.ts'
-import { etcdProbe, hostProbe } from './probe/host.ts'
+import type { Emit } from '#engine/events.ts'
+import { observe } from '#engine/observe.ts'
+import type { Connection } from '#host/host.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { commandTimeout } from '#inventory/timeouts.ts'
 import { asFound } from './foreign/as-found.ts'
 import { readHost } from './parse/host.ts'
-import type { ObservedState } from './state.ts'
+import { etcdProbe, hostProbe } from './probe/host.ts'
 import type { ProbeOf } from './probe/parsed.ts'
+import type { ObservedState } from './state.ts'
 
 export interface ObserveContext {
   cluster: Cluster

@@ -1,5 +1,5 @@
-import { loginLayoutOf } from '../deployed/login/layout.ts'
-import type { Cluster, Node } from '../inventory/model.ts'
+import { loginLayoutOf } from '#deployed/login/layout.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
 import { reached, reachedHosts, type ObservedState, type ReachedHost } from './state.ts'
 
 /** The checksum of the file with the password that etcd has accepted. */

@@ -1,6 +1,6 @@
-import type { MemberEntry } from '../etcd/etcdctl-output.ts'
-import { formerPeerUrl, peerUrl } from '../inventory/network/urls.ts'
-import type { Cluster, Node, NodeName } from '../inventory/model.ts'
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
+import { formerPeerUrl, peerUrl } from '#inventory/network/urls.ts'
 
 /** A sign that a member in etcd's list belongs to a node. `id` means that the node's host reports the member's ID. */
 export type Sign = 'id' | 'peer URL' | 'name'

@@ -1,10 +1,10 @@
-import { layoutOf } from '../deployed/layout.ts'
-import { readCertificates, type Certificate } from '../pki/certificate.ts'
-import { daysLeft, isDue } from '../pki/reissue.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { readCertificates, type Certificate } from '#pki/certificate.ts'
+import { daysLeft, isDue } from '#pki/reissue.ts'
 import { followsLifetime } from './follows-lifetime.ts'
-import { reached, type ObservedState } from './state.ts'
 import type { ObservedHandshake, ObservedWire } from './network/tls-endpoints.ts'
-import type { Cluster, NodeName } from '../inventory/model.ts'
+import { reached, type ObservedState } from './state.ts'
 
 export interface CertificateStatus {
   use: 'server' | 'peer'

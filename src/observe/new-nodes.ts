@@ -1,5 +1,5 @@
-import { clusterOn } from '../inventory/paths/cluster-on.ts'
-import type { Cluster, Node } from '../inventory/model.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { mayBeMember } from './members.ts'
 import { reached, type ObservedState } from './state.ts'
 import { isVacant } from './vacant-hosts.ts'

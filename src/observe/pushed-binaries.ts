@@ -1,6 +1,6 @@
-import { layoutOf } from '../deployed/layout.ts'
-import { reportedVersion } from '../etcd/releases/reported-version.ts'
-import type { Cluster } from '../inventory/model.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { reportedVersion } from '#etcd/releases/reported-version.ts'
+import type { Cluster } from '#inventory/model.ts'
 import type { ReachedHost } from './state.ts'
 
 /** The version of the binaries that etcd-deploy has installed on the host. */

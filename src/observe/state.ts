@@ -1,8 +1,8 @@
-import type { EndpointStatus, MemberEntry } from '../etcd/etcdctl-output.ts'
-import type { FoundMember } from '../etcd/found-member.ts'
-import type { LogIds } from '../etcd/log-ids.ts'
-import type { Architecture, NodeName } from '../inventory/model.ts'
-import type { OperationRecord } from '../engine/operation.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import type { EndpointStatus, MemberEntry } from '#etcd/etcdctl-output.ts'
+import type { FoundMember } from '#etcd/found-member.ts'
+import type { LogIds } from '#etcd/log-ids.ts'
+import type { Architecture, NodeName } from '#inventory/model.ts'
 import type { ObservedLogin } from './parse/login.ts'
 
 /** The observed state: one record for each host, and the cluster as the reachable members report it. */

@@ -1,5 +1,5 @@
-import { possibleWrappers, wrapperFolders, wrapperPath } from '../deployed/layout.ts'
-import type { Cluster } from '../inventory/model.ts'
+import { possibleWrappers, wrapperFolders, wrapperPath } from '#deployed/layout.ts'
+import type { Cluster } from '#inventory/model.ts'
 import { realPath, restrictionOf } from './disk/mount-options.ts'
 import { managedBy } from './foreign/ownership.ts'
 import type { ReachedHost } from './state.ts'

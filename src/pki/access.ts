@@ -1,7 +1,8 @@
-import { refusedError, type ErrorFacts } from '../base/errors.ts'
 import { lstatSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { quoteIfNeeded } from '../base/quote.ts'
+
+import { refusedError, type ErrorFacts } from '#base/errors.ts'
+import { quoteIfNeeded } from '#base/quote.ts'
 import { hasCode } from './publish.ts'
 
 /** Refuses if other users could read, change or have created the key directory `root` or anything below `cluster`. */

@@ -1,10 +1,11 @@
-import { usageError } from '../base/errors.ts'
 import { createPrivateKey } from 'node:crypto'
-import { Secret } from '../base/secret.ts'
-import { caFiles, loadCaKey, replaceCaKey, type CaPlace, type StorableCa } from './files.ts'
-import type { Files } from './publish.ts'
-import { keyPem, readKey } from './keys.ts'
+
+import { usageError } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
 import { encryptPkcs8 } from './encoding/pbes2.ts'
+import { caFiles, loadCaKey, replaceCaKey, type CaPlace, type StorableCa } from './files.ts'
+import { keyPem, readKey } from './keys.ts'
+import type { Files } from './publish.ts'
 import { wrongPassphrase } from './wrong-passphrase.ts'
 
 /**

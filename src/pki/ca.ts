@@ -1,9 +1,10 @@
 import { createPublicKey } from 'node:crypto'
-import type { Subject } from '../inventory/model.ts'
-import type { Secret } from '../base/secret.ts'
+
+import type { Secret } from '#base/secret.ts'
+import type { Subject } from '#inventory/model.ts'
 import { readCertificate, type Certificate } from './certificate.ts'
-import { keyPem, makeKey, type KeyAlgorithm } from './keys.ts'
 import { library, nameOf, randomSerial, signing, wholeSeconds } from './encoding/x509.ts'
+import { keyPem, makeKey, type KeyAlgorithm } from './keys.ts'
 
 /** A certificate with its private key (PKCS#8, PEM). */
 export interface KeyPair {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { removePath, writeFiles } from '../base/durable-files.ts'
+import { removePath, writeFiles } from '#base/durable-files.ts'
 import { newestOf } from './client-files.ts'
 import type { PkiStore, StoredLeaf } from './store.ts'
 

@@ -1,6 +1,7 @@
 import { X509Certificate, createPublicKey } from 'node:crypto'
-import { DeployError, exitCode } from '../base/errors.ts'
-import type { Secret } from '../base/secret.ts'
+
+import { DeployError, exitCode } from '#base/errors.ts'
+import type { Secret } from '#base/secret.ts'
 import { hexOf, sequenceIn, elements, extensionsOf, fieldsOf } from './encoding/der.ts'
 import { subjectOf, type DistinguishedName } from './encoding/distinguished-name.ts'
 import { keyAlgorithm, readKey } from './keys.ts'

@@ -1,6 +1,6 @@
+import type { Secret } from '#base/secret.ts'
 import { bundleOf } from './certificate.ts'
 import type { PkiStore, StoredLeaf } from './store.ts'
-import type { Secret } from '../base/secret.ts'
 
 export interface HandoutFile {
   name: string

@@ -1,8 +1,9 @@
-import { writeFiles } from '../base/durable-files.ts'
-import { refusedError } from '../base/errors.ts'
 import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { Secret } from '../base/secret.ts'
+
+import { writeFiles } from '#base/durable-files.ts'
+import { refusedError } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
 import type { KeyPair } from './ca.ts'
 import { bundleOf, readCertificate, readCertificates, type Certificate } from './certificate.ts'
 import { type Files } from './publish.ts'

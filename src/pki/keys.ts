@@ -1,8 +1,9 @@
-import { usageError } from '../base/errors.ts'
 import { createPrivateKey, generateKeyPair, type KeyObject } from 'node:crypto'
 import { promisify } from 'node:util'
-import type { Tls } from '../inventory/model.ts'
-import { Secret } from '../base/secret.ts'
+
+import { usageError } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
+import type { Tls } from '#inventory/model.ts'
 
 export type KeyAlgorithm = Tls['key']
 

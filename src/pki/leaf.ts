@@ -1,14 +1,16 @@
 import { createPublicKey } from 'node:crypto'
+
 import type { Name } from '@peculiar/x509'
-import { DeployError, refusedError } from '../base/errors.ts'
-import { suggest } from '../base/suggest.ts'
-import type { Subject } from '../inventory/model.ts'
+
+import { DeployError, refusedError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Subject } from '#inventory/model.ts'
 import type { KeyPair } from './ca.ts'
 import { readCertificate, type Certificate } from './certificate.ts'
-import { keyPem, makeKey, readKey, type KeyAlgorithm } from './keys.ts'
-import type { Sans } from './sans.ts'
 import { hasNameConstraints, rejectionsOf, untolerated } from './checks/verify-leaf.ts'
 import { library, nameOf, randomSerial, signing, wholeSeconds, type Library } from './encoding/x509.ts'
+import { keyPem, makeKey, readKey, type KeyAlgorithm } from './keys.ts'
+import type { Sans } from './sans.ts'
 
 export type LeafKind = 'server' | 'peer' | 'client'
 

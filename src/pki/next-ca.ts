@@ -1,5 +1,6 @@
-import { DeployError, exitCode, refusedError, usageError } from '../base/errors.ts'
-import { suggest } from '../base/suggest.ts'
+import { DeployError, exitCode, refusedError, usageError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Signer } from '#inventory/model.ts'
 import { authorityFor, hasPeerCa, hasSamePlace, makePeerCa, ownCaTitle } from './authorities.ts'
 import { backdated } from './backdated.ts'
 import { closedCaFiles, type CaKeys } from './ca-key.ts'
@@ -9,9 +10,8 @@ import type { Changed, Contents } from './contents.ts'
 import type { StorableCa } from './files.ts'
 import type { Files } from './publish.ts'
 import { highestGeneration, importedTarget, nextGeneration, withNext } from './rotation.ts'
-import type { Authority } from './state.ts'
-import type { Signer } from '../inventory/model.ts'
 import { signerCas } from './signer/issuing-ca.ts'
+import type { Authority } from './state.ts'
 
 /** The next CA of a rotation is new or imported. The other properties describe the CAs that the rotation creates. */
 export type NextCa = ({ from: 'new' } & OwnCa) | ({ from: 'imported' } & Partial<OwnCa>)

@@ -1,14 +1,14 @@
-import { hideFromGit, makeDirectory } from '../base/durable-files.ts'
-import { refusedError } from '../base/errors.ts'
 import { readdir } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
-import type { Signer, Tls } from '../inventory/model.ts'
+
+import { hideFromGit, makeDirectory } from '#base/durable-files.ts'
+import { refusedError } from '#base/errors.ts'
+import type { Signer, Tls } from '#inventory/model.ts'
 import { refuseUnsafe } from './access.ts'
 import { leafKinds, makePeerCa, ownCaTitle } from './authorities.ts'
 import { closedCaFiles, type Passphrase } from './ca-key.ts'
 import { makeCa, type CaRequest, type KeyPair } from './ca.ts'
 import { leavesOf } from './contents.ts'
-import { makeCrl } from './revocation/crl.ts'
 import {
   clusterFolder,
   crlFile,
@@ -21,7 +21,9 @@ import {
   type StorableCa,
 } from './files.ts'
 import { hasCode, publish, type Files } from './publish.ts'
+import { makeCrl } from './revocation/crl.ts'
 import { withRevoked } from './revocation/revocations.ts'
+import { isSignerOf, signerCas } from './signer/issuing-ca.ts'
 import {
   firstState,
   readState,
@@ -33,7 +35,6 @@ import {
   type State,
 } from './state.ts'
 import { PkiStore, type CrlTimes } from './store.ts'
-import { isSignerOf, signerCas } from './signer/issuing-ca.ts'
 
 /** Opens a cluster's store, or returns undefined if it has none. Refuses a directory that other users can access. */
 export async function openPki(

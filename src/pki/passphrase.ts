@@ -1,5 +1,5 @@
-import { usageError } from '../base/errors.ts'
-import type { RevealSecret, SecretSource } from '../inventory/model.ts'
+import { usageError } from '#base/errors.ts'
+import type { RevealSecret, SecretSource } from '#inventory/model.ts'
 import type { Passphrase } from './ca-key.ts'
 
 /** The passphrase for CA keys, from its source in the inventory. A new one must be typed twice. */

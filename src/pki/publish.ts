@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { renamePath, syncPath } from '../base/durable-files.ts'
-import { DeployError, usageError } from '../base/errors.ts'
-import { Secret } from '../base/secret.ts'
+
+import { renamePath, syncPath } from '#base/durable-files.ts'
+import { DeployError, usageError } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
 
 /** File contents, by their paths in the directory. */
 export type Files = Record<string, string | Uint8Array | Secret>

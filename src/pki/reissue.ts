@@ -1,4 +1,4 @@
-import type { Subject } from '../inventory/model.ts'
+import type { Subject } from '#inventory/model.ts'
 import type { KeyPair } from './ca.ts'
 import { matchesKey, signedBy, type Certificate, type DistinguishedName } from './certificate.ts'
 import { usagesOf, type LeafRequest } from './leaf.ts'

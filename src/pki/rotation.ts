@@ -1,4 +1,4 @@
-import { refusedError, type DeployError } from '../base/errors.ts'
+import { refusedError, type DeployError } from '#base/errors.ts'
 import type { State } from './state.ts'
 
 /** The next CA of the rotation in progress. Undefined if there is none. */

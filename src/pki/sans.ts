@@ -1,6 +1,7 @@
-import { usageError } from '../base/errors.ts'
 import { isIPv4, isIPv6 } from 'node:net'
 import { domainToASCII } from 'node:url'
+
+import { usageError } from '#base/errors.ts'
 
 /** Subject alternative names in canonical form, so that they can be compared. */
 export interface Sans {

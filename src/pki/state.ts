@@ -1,5 +1,5 @@
-import { refusedError } from '../base/errors.ts'
-import type { Node, NodeName } from '../inventory/model.ts'
+import { refusedError } from '#base/errors.ts'
+import type { Node, NodeName } from '#inventory/model.ts'
 import type { LeafKind } from './leaf.ts'
 import type { RevocationReason } from './revocation/reasons.ts'
 import type { PendingRequest } from './signer/pending.ts'

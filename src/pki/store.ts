@@ -1,45 +1,27 @@
-import { DeployError, refusedError, usageError } from '../base/errors.ts'
-import { suggest } from '../base/suggest.ts'
+import { DeployError, refusedError, usageError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Signer } from '#inventory/model.ts'
 import { authorityFor, kindsOf, leafKinds } from './authorities.ts'
 import { openCaKey, type CaKeys, type Passphrase } from './ca-key.ts'
 import type { KeyPair } from './ca.ts'
 import { canonicalSerial, isSameCa, matchesKey, type Certificate } from './certificate.ts'
-import { leavesOf, type Changed, type Contents, type StoredCa, type StoredLeaf } from './contents.ts'
-import { makeCrl } from './revocation/crl.ts'
-import { crlFile, leafFiles, loadLeaf, stateFile } from './files.ts'
 import { flawsInUse } from './checks/flaws-in-use.ts'
+import type { Rejection } from './checks/verify-leaf.ts'
+import { ClusterRecords } from './cluster-records.ts'
+import { leavesOf, type Changed, type Contents, type StoredCa, type StoredLeaf } from './contents.ts'
+import { crlFile, leafFiles, loadLeaf, stateFile } from './files.ts'
 import { makeLeaf, type Leaf, type LeafKind, type LeafRequest } from './leaf.ts'
 import { beginRotation, importCa, type NextCa } from './next-ca.ts'
 import { reservedPeerName } from './peer-name.ts'
 import { publish, type Files } from './publish.ts'
+import { makeCrl } from './revocation/crl.ts'
 import { readCrl } from './revocation/read-crl.ts'
 import { withRevoked } from './revocation/revocations.ts'
 import { importedTarget, nextGeneration, withIssuing, withTrusted } from './rotation.ts'
-import {
-  endedMembers,
-  leafKey,
-  stateText,
-  withAbandoned,
-  withClosed,
-  withFormed,
-  withLeft,
-  withMembers,
-  withoutEnded,
-  withoutLeft,
-  type EndedMember,
-  type Formed,
-  type IssuedLeaf,
-  type Left,
-  type PeerNameStage,
-  type RecordedMember,
-  type Revocation,
-  type State,
-} from './state.ts'
-import type { Signer } from '../inventory/model.ts'
 import { withoutRequests, type PendingRequest } from './signer/pending.ts'
 import type { WantedLeaf } from './signer/request.ts'
 import { Signing } from './signer/signing.ts'
-import type { Rejection } from './checks/verify-leaf.ts'
+import { leafKey, stateText, type IssuedLeaf, type PeerNameStage, type Revocation, type State } from './state.ts'
 
 export type { StoredCa, StoredLeaf } from './contents.ts'
 export type { NextCa } from './next-ca.ts'
@@ -59,6 +41,10 @@ export class PkiStore {
   readonly folder: string
   /** Gets the certificates of a CA that keeps its key. */
   readonly signing: Signing
+  readonly records: ClusterRecords = new ClusterRecords(
+    () => this.#contents.state,
+    (change) => this.#changeState(change),
+  )
   #contents: Contents
   readonly #passphrase: Passphrase | undefined
   #queue: Promise<unknown> = Promise.resolve()
@@ -114,30 +100,6 @@ export class PkiStore {
 
   get revoked(): readonly Revocation[] {
     return this.#contents.state.revoked
-  }
-
-  /** Undefined if no cluster was formed, or if `down` has ended it: then `pki/` allows a bootstrap. */
-  get formed(): Formed | undefined {
-    return this.#contents.state.formed
-  }
-
-  get closed(): readonly (Formed & { closedAt: string })[] {
-    return this.#contents.state.closed
-  }
-
-  /** Members of ended clusters that may still run. */
-  get ended(): readonly EndedMember[] {
-    return endedMembers(this.#contents.state)
-  }
-
-  /** Removed members whose hosts still need a cleanup. */
-  get left(): readonly Left[] {
-    return this.#contents.state.left ?? []
-  }
-
-  /** The highest revision of etcd that was recorded. */
-  get etcdRevision(): number {
-    return this.#contents.state.etcdRevision ?? 0
   }
 
   /** Throws if the CA key is missing or the passphrase is wrong. */
@@ -371,47 +333,6 @@ export class PkiStore {
       ...(await this.#signedCrl(contents, contents.state, times)),
       result: undefined,
     }))
-  }
-
-  async rememberFormed(formed: { clusterId: string; token: string; formedAt: Date }): Promise<void> {
-    const { clusterId, token, formedAt } = formed
-    await this.#changeState((state) => withFormed(state, { clusterId, token, formedAt: formedAt.toISOString() }))
-  }
-
-  async rememberLeft(left: Left): Promise<void> {
-    await this.#changeState((state) => withLeft(state, left))
-  }
-
-  async forgetLeft(name: string): Promise<void> {
-    await this.#changeState((state) => withoutLeft(state, name))
-  }
-
-  /** The members of the cluster that is formed now. */
-  async recordMembers(members: readonly RecordedMember[]): Promise<void> {
-    await this.#changeState((state) => withMembers(state, members))
-  }
-
-  /**
-   * Records the end of the cluster after `down`. The CA stays, and a new bootstrap is allowed. `running`: the members
-   * that may still run.
-   */
-  async close(closedAt: Date, running?: readonly RecordedMember[]): Promise<void> {
-    await this.#changeState((state) => withClosed(state, closedAt.toISOString(), running))
-  }
-
-  /** Records the end of a cluster that a restore has given up. `members`: those that may still run. */
-  async abandon(cluster: Omit<Formed, 'formedAt'>, now: Date): Promise<void> {
-    const time = now.toISOString()
-    await this.#changeState((state) => withAbandoned(state, { ...cluster, formedAt: time, closedAt: time }))
-  }
-
-  async rememberEtcdRevision(etcdRevision: number): Promise<void> {
-    await this.#changeState((state) => (etcdRevision > this.etcdRevision ? { ...state, etcdRevision } : undefined))
-  }
-
-  /** Forgets members of ended clusters after they were seen stopped. */
-  async forgetEnded(isGone: (member: RecordedMember) => boolean): Promise<void> {
-    await this.#changeState((state) => withoutEnded(state, isGone))
   }
 
   #authority(generation: number, kind?: LeafKind): StoredCa {

@@ -1,7 +1,7 @@
+import type { Secret } from '#base/secret.ts'
 import { backdated } from './backdated.ts'
 import { makeCa } from './ca.ts'
 import { makeLeaf } from './leaf.ts'
-import type { Secret } from '../base/secret.ts'
 
 /**
  * All values are PEM. The certificate serves an etcd on 127.0.0.1, and also logs in to it as root, a user that always

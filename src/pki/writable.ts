@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { lstatSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
-import { DeployError } from '../base/errors.ts'
+import { DeployError } from '#base/errors.ts'
 
 /**
  * Refuses a directory that a command would write to only after it has changed hosts. Writes a file, because permissions

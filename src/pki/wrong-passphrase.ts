@@ -1,5 +1,5 @@
-import { DeployError, exitCode } from '../base/errors.ts'
-import type { Secret } from '../base/secret.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
+import type { Secret } from '#base/secret.ts'
 
 /** An error without a cause, because nothing about a key or its passphrase may get into a log. */
 export function wrongPassphrase(passphrase: Secret, reason: string): DeployError {

@@ -1,7 +1,7 @@
-import { DeployError } from '../base/errors.ts'
-import { warningOn, type Problem } from '../engine/problem.ts'
-import type { ObservedState } from '../observe/state.ts'
-import { durationText, offsetsOf, type Offset } from '../observe/clock-offsets.ts'
+import { DeployError } from '#base/errors.ts'
+import { warningOn, type Problem } from '#engine/problem.ts'
+import { durationText, offsetsOf, type Offset } from '#observe/clock-offsets.ts'
+import type { ObservedState } from '#observe/state.ts'
 
 /**
  * Each clock was read within an interval, so two clocks certainly differ by the distance of their intervals. The

@@ -1,9 +1,9 @@
-import { suggest } from '../base/suggest.ts'
-import { errorOn, warningOn, type Problem } from '../engine/problem.ts'
-import { areInstalled } from '../desired/installed-binaries.ts'
-import type { Cluster, Node, NodeName } from '../inventory/model.ts'
-import { pathKey } from '../inventory/paths/path-key.ts'
-import type { ReachedHost } from '../observe/state.ts'
+import { suggest } from '#base/suggest.ts'
+import { areInstalled } from '#desired/installed-binaries.ts'
+import { errorOn, warningOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
+import { pathKey } from '#inventory/paths/path-key.ts'
+import type { ReachedHost } from '#observe/state.ts'
 
 /** Checks the free space and the type of the file systems that hold the data. */
 export function spaceProblems(

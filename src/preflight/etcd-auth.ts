@@ -1,10 +1,10 @@
-import { exitCode, type ErrorFacts } from '../base/errors.ts'
-import { suggest } from '../base/suggest.ts'
-import { errorOn, type Problem } from '../engine/problem.ts'
-import { logsInByCertificate } from '../deployed/login/layout.ts'
-import type { Cluster, SecretSource } from '../inventory/model.ts'
-import { lacksLogin } from '../observe/login.ts'
-import { reachedHosts, type ObservedState, type ReachedHost } from '../observe/state.ts'
+import { exitCode, type ErrorFacts } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { logsInByCertificate } from '#deployed/login/layout.ts'
+import { errorOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, SecretSource } from '#inventory/model.ts'
+import { lacksLogin } from '#observe/login.ts'
+import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
 
 /**
  * With etcd's auth on, every request needs a user. etcd-deploy is the user root, by the CN of its client certificate or

@@ -1,4 +1,4 @@
-import type { Problem } from '../engine/problem.ts'
+import type { Problem } from '#engine/problem.ts'
 
 /** Runs each check only if the earlier ones found nothing, because its findings may only follow from theirs. */
 export async function firstProblems(checks: readonly (() => Problem[] | Promise<Problem[]>)[]): Promise<Problem[]> {

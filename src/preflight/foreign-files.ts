@@ -1,9 +1,9 @@
-import { refusalOn, type Problem } from '../engine/problem.ts'
-import { layoutOf } from '../deployed/layout.ts'
-import type { Cluster, NodeName } from '../inventory/model.ts'
-import { otherOwnerOf, ownershipOf } from '../observe/foreign/ownership.ts'
-import { areInstalled } from '../desired/installed-binaries.ts'
-import type { ReachedHost } from '../observe/state.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { areInstalled } from '#desired/installed-binaries.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { otherOwnerOf, ownershipOf } from '#observe/foreign/ownership.ts'
+import type { ReachedHost } from '#observe/state.ts'
 
 /** Files that `up` would overwrite or give to another owner, without a sign that etcd-deploy created them. */
 export function checkForeignFiles(cluster: Cluster, host: NodeName, on: ReachedHost): Problem[] {

@@ -1,9 +1,9 @@
-import type { Problem } from '../engine/problem.ts'
-import type { Cluster, Node } from '../inventory/model.ts'
+import type { Problem } from '#engine/problem.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { checkOtherEtcd } from '#observe/foreign/other-processes.ts'
+import { checkForeignTraces } from '#observe/foreign/traces.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { checkForeignData } from './data/other-cluster.ts'
-import { checkForeignTraces } from '../observe/foreign/traces.ts'
-import { checkOtherEtcd } from '../observe/foreign/other-processes.ts'
-import { reached, reachedHosts, type ObservedState } from '../observe/state.ts'
 
 /** Reasons not to create a member on a host: another etcd runs there, or has data there. */
 export function checkHostIsFree(cluster: Cluster, node: Node, observed: ObservedState): Problem[] {

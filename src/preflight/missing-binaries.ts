@@ -1,8 +1,8 @@
-import { layoutOf } from '../deployed/layout.ts'
-import type { Cluster, Node } from '../inventory/model.ts'
-import { areInstalled } from '../desired/installed-binaries.ts'
-import { errorOn, type Problem } from '../engine/problem.ts'
-import type { ReachedHost } from '../observe/state.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { areInstalled } from '#desired/installed-binaries.ts'
+import { errorOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import type { ReachedHost } from '#observe/state.ts'
 
 /** With `binaries.installed`, etcd-deploy pushes no binaries, so a member without them would fail at its next start. */
 export function missingBinaries(cluster: Cluster, { name }: Node, on: ReachedHost): Problem[] {

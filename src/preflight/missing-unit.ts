@@ -1,8 +1,8 @@
-import type { Headline } from '../base/errors.ts'
-import { suggest } from '../base/suggest.ts'
-import { refusalOn, type Problem } from '../engine/problem.ts'
-import type { Cluster, NodeName } from '../inventory/model.ts'
-import { reachedHosts, type ObservedState } from '../observe/state.ts'
+import type { Headline } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
 
 /** `restart` and `start` write no files, so they cannot start members whose unit is missing or masked. */
 export function missingUnits({ service }: Cluster, observed: ObservedState, on?: ReadonlySet<NodeName>): Problem[] {

@@ -1,5 +1,5 @@
-import { refusedError, type DeployError } from '../base/errors.ts'
-import { suggest } from '../base/suggest.ts'
+import { refusedError, type DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
 
 /** `narrowed`: the command was given `--on`. */
 export function notFormed(narrowed: boolean): DeployError {

@@ -1,7 +1,7 @@
-import { areInstalled } from '../desired/installed-binaries.ts'
-import { warningOn, type Problem } from '../engine/problem.ts'
-import type { HostCluster, Node } from '../inventory/model.ts'
-import type { ReachedHost } from '../observe/state.ts'
+import { areInstalled } from '#desired/installed-binaries.ts'
+import { warningOn, type Problem } from '#engine/problem.ts'
+import type { HostCluster, Node } from '#inventory/model.ts'
+import type { ReachedHost } from '#observe/state.ts'
 
 /**
  * Debian's package of etcd uses the same unit and data directory. Its scripts do not ask: an upgrade restarts

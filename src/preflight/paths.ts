@@ -1,13 +1,13 @@
-import { suggest } from '../base/suggest.ts'
-import { errorOn, warningOn, refusalOn, type Problem } from '../engine/problem.ts'
-import { layoutOf } from '../deployed/layout.ts'
-import { clusterOn } from '../inventory/paths/cluster-on.ts'
-import type { Cluster, HostCluster, Node, NodeName } from '../inventory/model.ts'
-import { pathKey } from '../inventory/paths/path-key.ts'
-import { ownershipOf } from '../observe/foreign/ownership.ts'
-import { restrictionProblems } from './restricted-mounts.ts'
-import type { ReachedHost } from '../observe/state.ts'
+import { suggest } from '#base/suggest.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { errorOn, warningOn, refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, HostCluster, Node, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { pathKey } from '#inventory/paths/path-key.ts'
+import { ownershipOf } from '#observe/foreign/ownership.ts'
+import type { ReachedHost } from '#observe/state.ts'
 import { checkForeignFiles } from './foreign-files.ts'
+import { restrictionProblems } from './restricted-mounts.ts'
 
 /** Refuses if our paths contain files of others. */
 export function pathProblems(all: Cluster, { name }: Node, on: ReachedHost): Problem[] {

@@ -1,11 +1,11 @@
-import { exitCode } from '../base/errors.ts'
-import { suggest } from '../base/suggest.ts'
-import { errorOn, refusalOn, warningOn, type Problem } from '../engine/problem.ts'
-import { nearlyFull, quotaOf } from '../etcd/quota.ts'
-import type { Cluster, Node } from '../inventory/model.ts'
-import { activeAlarms } from '../observe/active-alarms.ts'
-import { reached, reachedHosts, type ObservedState } from '../observe/state.ts'
-import { isStopped, neededBytes, quotaNow } from '../observe/data/stored-database.ts'
+import { exitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { errorOn, refusalOn, warningOn, type Problem } from '#engine/problem.ts'
+import { nearlyFull, quotaOf } from '#etcd/quota.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { activeAlarms } from '#observe/active-alarms.ts'
+import { isStopped, neededBytes, quotaNow } from '#observe/data/stored-database.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 
 /**
  * Members whose database is larger than the quota that the inventory sets, or nearly so. One such member stops the

@@ -1,13 +1,13 @@
-import type { Headline } from '../base/errors.ts'
-import { suggest } from '../base/suggest.ts'
-import { openLocalhostProblems } from '../desired/open-localhost.ts'
-import { layoutOf } from '../deployed/layout.ts'
-import { unitChecksum } from '../deployed/member-env.ts'
-import { warningOn, type Problem } from '../engine/problem.ts'
-import type { Cluster, NodeName } from '../inventory/model.ts'
-import { newerFiles, newerText } from '../observe/foreign/newer-files.ts'
-import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
-import { v2Warnings } from '../observe/data/v2-keys.ts'
+import type { Headline } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { unitChecksum } from '#deployed/member-env.ts'
+import { openLocalhostProblems } from '#desired/open-localhost.ts'
+import { warningOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { v2Warnings } from '#observe/data/v2-keys.ts'
+import { newerFiles, newerText } from '#observe/foreign/newer-files.ts'
+import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 
 /**
  * Facts about hosts and running members that `plan` and `status` report although `up` would change nothing. `after`:

@@ -1,11 +1,11 @@
-import { errorOn, warningOn, type Problem } from '../engine/problem.ts'
-import { layoutOf } from '../deployed/layout.ts'
-import { clusterOn } from '../inventory/paths/cluster-on.ts'
-import type { Cluster, NodeName } from '../inventory/model.ts'
-import { pathKey } from '../inventory/paths/path-key.ts'
-import { restrictionOf } from '../observe/disk/mount-options.ts'
-import type { ReachedHost } from '../observe/state.ts'
-import { wrapperPlaces } from '../observe/wrappers.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { errorOn, warningOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { pathKey } from '#inventory/paths/path-key.ts'
+import { restrictionOf } from '#observe/disk/mount-options.ts'
+import type { ReachedHost } from '#observe/state.ts'
+import { wrapperPlaces } from '#observe/wrappers.ts'
 
 /** Checks that the member's file systems let it run etcd and write its files, before a cluster is formed without it. */
 export function restrictionProblems(cluster: Cluster, name: NodeName, on: ReachedHost): Problem[] {

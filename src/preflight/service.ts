@@ -1,20 +1,20 @@
-import { refusalOn, warningOn, type Problem } from '../engine/problem.ts'
-import { envValues } from '../etcd/settings/env-file.ts'
-import { judgeForeignSetting } from '../etcd/settings/foreign-setting.ts'
-import { layoutOf } from '../deployed/layout.ts'
-import { memberEnv } from '../deployed/member-env.ts'
-import { wordsOf } from '../deployed/service/unit-lines.ts'
-import { clusterOn } from '../inventory/paths/cluster-on.ts'
-import type { Cluster, HostCluster, Node } from '../inventory/model.ts'
-import { packageProblems } from './packages.ts'
-import type { ReachedHost } from '../observe/state.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { memberEnv } from '#deployed/member-env.ts'
+import { wordsOf } from '#deployed/service/unit-lines.ts'
+import { refusalOn, warningOn, type Problem } from '#engine/problem.ts'
+import { envValues } from '#etcd/settings/env-file.ts'
+import { judgeForeignSetting } from '#etcd/settings/foreign-setting.ts'
+import type { Cluster, HostCluster, Node } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import {
   addedLines,
   givenVariables,
   listOf,
   type AddedLine,
   type GivenVariable,
-} from '../observe/foreign/service-environment.ts'
+} from '#observe/foreign/service-environment.ts'
+import type { ReachedHost } from '#observe/state.ts'
+import { packageProblems } from './packages.ts'
 
 /** Settings outside the unit file, such as drop-ins, with which etcd would fail or harm the cluster. */
 export function serviceProblems(all: Cluster, node: Node, on: ReachedHost): Problem[] {

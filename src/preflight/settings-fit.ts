@@ -1,11 +1,11 @@
-import type { ErrorFacts } from '../base/errors.ts'
-import { warningOn, type Problem } from '../engine/problem.ts'
-import { envName } from '../etcd/settings/settings.ts'
-import { hiddenBy, type Hiding } from '../deployed/service/sandbox.ts'
-import { InventoryMistake } from '../inventory/mistake.ts'
-import type { Cluster, Node } from '../inventory/model.ts'
-import { addedLines } from '../observe/foreign/service-environment.ts'
-import type { ReachedHost } from '../observe/state.ts'
+import type { ErrorFacts } from '#base/errors.ts'
+import { hiddenBy, type Hiding } from '#deployed/service/sandbox.ts'
+import { warningOn, type Problem } from '#engine/problem.ts'
+import { envName } from '#etcd/settings/settings.ts'
+import { InventoryMistake } from '#inventory/mistake.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { addedLines } from '#observe/foreign/service-environment.ts'
+import type { ReachedHost } from '#observe/state.ts'
 
 /**
  * Settings that etcd accepts, but that do not fit the unit of this host. The inventory alone does not show that: the

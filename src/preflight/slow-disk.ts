@@ -1,7 +1,7 @@
-import { suggest } from '../base/suggest.ts'
-import type { DiskHistograms } from '../etcd/metrics.ts'
-import type { Hardware } from '../observe/disk/hardware.ts'
-import { limitsMs, p99Ms, slowOperations, type DiskOperation } from '../observe/disk/latency.ts'
+import { suggest } from '#base/suggest.ts'
+import type { DiskHistograms } from '#etcd/metrics.ts'
+import type { Hardware } from '#observe/disk/hardware.ts'
+import { limitsMs, p99Ms, slowOperations, type DiskOperation } from '#observe/disk/latency.ts'
 import { networkFileSystems } from './disk-space.ts'
 
 /** Describes a disk that is too slow for etcd, the most common cause of timeouts and of frequent elections. */

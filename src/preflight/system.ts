@@ -1,6 +1,6 @@
-import { errorOn, warningOn, type Problem } from '../engine/problem.ts'
-import type { Node } from '../inventory/model.ts'
-import type { ReachedHost } from '../observe/state.ts'
+import { errorOn, warningOn, type Problem } from '#engine/problem.ts'
+import type { Node } from '#inventory/model.ts'
+import type { ReachedHost } from '#observe/state.ts'
 
 export function systemProblems({ name }: Node, on: ReachedHost): Problem[] {
   if (on.kernel !== 'Linux') return [errorOn(name, { message: `this is ${on.kernel}, not Linux`, tried: 'uname -s' })]

@@ -1,11 +1,11 @@
-import { endOfOptions, storedSuggestion, suggest } from '../base/suggest.ts'
-import { finishCommand, operationText, type OperationRecord } from '../engine/operation.ts'
-import type { Problem } from '../engine/problem.ts'
-import { DeployError, exitCode } from '../base/errors.ts'
-import type { NodeName } from '../inventory/model.ts'
-import { reachedHosts, type ObservedState } from '../observe/state.ts'
-import type { StoredState } from '../state/state.ts'
-import { traitsOf } from '../engine/operation-traits.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
+import { endOfOptions, storedSuggestion, suggest } from '#base/suggest.ts'
+import { traitsOf } from '#engine/operation-traits.ts'
+import { finishCommand, operationText, type OperationRecord } from '#engine/operation.ts'
+import type { Problem } from '#engine/problem.ts'
+import type { NodeName } from '#inventory/model.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { StoredState } from '#state/state.ts'
 
 /** The refusal because of an operation record. The run that has written it may still be running. */
 export class OperationUnfinished extends DeployError {}

@@ -1,7 +1,7 @@
-import { DeployError, exitCode } from '../base/errors.ts'
-import { errorOn, type Problem } from '../engine/problem.ts'
-import type { Node } from '../inventory/model.ts'
-import type { ObservedState } from '../observe/state.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
+import { errorOn, type Problem } from '#engine/problem.ts'
+import type { Node } from '#inventory/model.ts'
+import type { ObservedState } from '#observe/state.ts'
 
 /**
  * While the cluster is `forming`, a missing host is a refusal instead of a failure, because a bootstrap needs all

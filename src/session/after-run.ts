@@ -1,4 +1,4 @@
-import type { Wave } from '../engine/plan.ts'
+import type { Wave } from '#engine/plan.ts'
 import { features } from './feature.ts'
 import type { CommonOptions } from './options.ts'
 import type { Session } from './session.ts'

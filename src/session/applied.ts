@@ -2,11 +2,11 @@ import { readdir, readFile, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 
-import { syncPath, writeFiles } from '../base/durable-files.ts'
-import { isSameMember } from '../desired/recorded-members.ts'
-import type { Cluster, Machine, Node } from '../inventory/model.ts'
-import { isSamePlace } from '../pki/state.ts'
-import type { PkiStore } from '../pki/store.ts'
+import { syncPath, writeFiles } from '#base/durable-files.ts'
+import { isSameMember } from '#desired/recorded-members.ts'
+import type { Cluster, Machine, Node } from '#inventory/model.ts'
+import { isSamePlace } from '#pki/state.ts'
+import type { PkiStore } from '#pki/store.ts'
 
 /** The keys of an inventory that describe the cluster. The others belong to the controller that reads it. */
 const keys = ['version', 'nodes', 'tls', 'paths', 'service', 'backup', 'auth', 'deliveries'] as const
@@ -25,10 +25,10 @@ interface AppliedFile {
 /** Records the inventory of a successful run. A run on only some of the members records nothing. */
 export async function recordApplied(store: PkiStore, whole: Cluster): Promise<void> {
   const cluster = amongMembers(whole, store)
-  if (store.formed === undefined || !hasAllMembers(cluster, store)) return
+  if (store.records.formed === undefined || !hasAllMembers(cluster, store)) return
   const before = await readApplied(store)
   if (before !== undefined && describeSame(before.cluster, cluster)) return
-  const { clusterId } = store.formed
+  const { clusterId } = store.records.formed
   const file: AppliedFile = { v: 1, clusterId, cluster: described(cluster), binaries: cluster.binaries }
   await removeUnfinished(store)
   // After a power cut, the next run would otherwise apply an older inventory.
@@ -75,21 +75,21 @@ async function readApplied(store: PkiStore): Promise<AppliedFile | undefined> {
   try {
     const file = JSON.parse(await readFile(pathOf(store), 'utf8')) as AppliedFile
     const { nodes } = file.cluster
-    const fits = hasAllMembers(file.cluster, store) && nodes.length === (store.formed?.members ?? nodes).length
-    return file.v === 1 && file.clusterId === store.formed?.clusterId && fits ? file : undefined
+    const fits = hasAllMembers(file.cluster, store) && nodes.length === (store.records.formed?.members ?? nodes).length
+    return file.v === 1 && file.clusterId === store.records.formed?.clusterId && fits ? file : undefined
   } catch {
     return undefined
   }
 }
 
 function amongMembers(cluster: Cluster, store: PkiStore | undefined): Cluster {
-  const members = store?.formed?.members ?? []
+  const members = store?.records.formed?.members ?? []
   const nodes = cluster.nodes.filter((node) => members.some((member) => isSameMember(node, member)))
   return nodes.length === 0 ? cluster : { ...cluster, nodes }
 }
 
 function hasAllMembers({ nodes }: Described, store: PkiStore): boolean {
-  const members = store.formed?.members ?? []
+  const members = store.records.formed?.members ?? []
   return members.every((member) => nodes.some((node) => node.name === member.name && isSamePlace(node, member)))
 }
 

@@ -1,7 +1,7 @@
 import type { Command, CommandUnknownOpts } from '@commander-js/extra-typings'
 
-import { usageError } from '../base/errors.ts'
-import { suggestFor } from '../base/suggest.ts'
+import { usageError } from '#base/errors.ts'
+import { suggestFor } from '#base/suggest.ts'
 import type { CommonOptions } from './options.ts'
 
 // These functions have no written return types: the compiler derives the types of the options from their flags.

@@ -1,10 +1,10 @@
-import { commandTraits } from '../engine/command-traits.ts'
-import type { Emit } from '../engine/events.ts'
-import type { Attempts } from '../host/attempts.ts'
-import type { Connection } from '../host/host.ts'
-import type { Cluster, NodeName, RevealSecret, SshTarget } from '../inventory/model.ts'
-import { timeoutsOf, type Machines } from '../inventory/timeouts.ts'
-import type { AskPerson } from '../ui/ask.ts'
+import { commandTraits } from '#engine/command-traits.ts'
+import type { Emit } from '#engine/events.ts'
+import type { Attempts } from '#host/attempts.ts'
+import type { Connection } from '#host/host.ts'
+import type { Cluster, NodeName, RevealSecret, SshTarget } from '#inventory/model.ts'
+import { timeoutsOf, type Machines } from '#inventory/timeouts.ts'
+import type { AskPerson } from '#ui/ask.ts'
 import type { CommonOptions } from './options.ts'
 
 export interface Connecting {
@@ -30,7 +30,7 @@ export async function connectToAll(
   connecting: Connecting,
 ): Promise<ReadonlyMap<string, Connection>> {
   const { options, emit, ask, reveal, signal, attempts, onConnection, isAttended = process.stdin.isTTY } = connecting
-  const { connectAll } = await import('../host/connect.ts')
+  const { connectAll } = await import('#host/connect.ts')
   // Without a terminal, an unknown host key is rejected.
   const mayAccept = options.acceptNewHostKeys === true || process.stdin.isTTY
   const targets = cluster.nodes.map(({ name, ssh }): [NodeName, SshTarget] => [name, ssh])
@@ -68,7 +68,7 @@ export async function connectToMembers(
 ): Promise<ReadonlyMap<string, Connection>> {
   const connections = await connectToAll(cluster, places, connecting)
   if (cluster.auth?.root === undefined) return connections
-  const { lendingPasswords } = await import('../login/lending-hosts.ts')
+  const { lendingPasswords } = await import('#login/lending-hosts.ts')
   const ofNodes = new Map([...connections].filter(([host]) => cluster.nodes.some(({ name }) => name === host)))
   return new Map([...connections, ...lendingPasswords({ ...connecting, cluster, connections: ofNodes })])
 }
@@ -103,7 +103,7 @@ export async function connectToLiving(
 export function reconnecting(cluster: Cluster, connections: Map<string, Connection>, connecting: Connecting) {
   let attempts: Attempts | undefined
   return async (name: NodeName): Promise<void> => {
-    attempts ??= (await import('../host/attempts.ts')).attempts()
+    attempts ??= (await import('#host/attempts.ts')).attempts()
     closeAll(new Map([...connections].filter(([each]) => each === name)))
     const alone = { ...cluster, nodes: cluster.nodes.filter((node) => node.name === name) }
     for (const [, connection] of await connectToMembers(alone, undefined, { ...connecting, attempts }))

@@ -1,4 +1,4 @@
-import type { ExitCode } from '../base/errors.ts'
+import type { ExitCode } from '#base/errors.ts'
 import type { LocalSession } from './local-session.ts'
 import type { CommonOptions } from './options.ts'
 import { withSession } from './session.ts'

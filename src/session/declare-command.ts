@@ -1,6 +1,6 @@
 import type { Command, CommandUnknownOpts } from '@commander-js/extra-typings'
 
-import { declareTraits, type CommandTraits } from '../engine/command-traits.ts'
+import { declareTraits, type CommandTraits } from '#engine/command-traits.ts'
 import { wholeName } from './command-options.ts'
 
 /** The groups of `etcd-deploy --help` and of the reference. */

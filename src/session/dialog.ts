@@ -1,6 +1,6 @@
-import { DeployError, exitCode } from '../base/errors.ts'
-import type { RevealSecret } from '../inventory/model.ts'
-import { createAsk, type Asking, type AskPerson } from '../ui/ask.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
+import type { RevealSecret } from '#inventory/model.ts'
+import { createAsk, type Asking, type AskPerson } from '#ui/ask.ts'
 import type { ChangeOptions } from './options.ts'
 import { secretReader } from './secrets.ts'
 

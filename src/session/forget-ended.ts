@@ -1,14 +1,14 @@
-import { refusedError } from '../base/errors.ts'
-import { shellFile } from '../base/shell-file.ts'
-import type { Problem } from '../engine/problem.ts'
-import { refuse } from '../engine/refuse.ts'
-import { runScript } from '../engine/run-script.ts'
-import { isSamePlace, type RecordedMember } from '../pki/state.ts'
-import { endedMembersOf, endedWarning } from '../preflight/members/ended.ts'
+import { refusedError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { Problem } from '#engine/problem.ts'
+import { refuse } from '#engine/refuse.ts'
+import { runScript } from '#engine/run-script.ts'
+import { managedBy } from '#observe/foreign/ownership.ts'
+import { isSamePlace, type RecordedMember } from '#pki/state.ts'
+import { endedMembersOf, endedWarning } from '#preflight/members/ended.ts'
 import { closeAll } from './connect.ts'
 import type { Session } from './session.ts'
-import { layoutOf } from '../deployed/layout.ts'
-import { managedBy } from '../observe/foreign/ownership.ts'
 
 /**
  * Forgets members of ended clusters that are stopped now, so that later commands do not warn about them. Returns a
@@ -29,7 +29,7 @@ export async function forgetStopped(
   const stopped = ended.filter((member) => states.get(member) === 'stopped')
   // If `pki/` cannot be written, later commands warn again, but this one can continue.
   if (stopped.length > 0)
-    await store?.forgetEnded((member) => stopped.some((each) => isSamePlace(each, member))).catch(() => {})
+    await store?.records.forgetEnded((member) => stopped.some((each) => isSamePlace(each, member))).catch(() => {})
   return ended
     .filter((member) => member.gone === true && !stopped.includes(member))
     .map((member) =>
@@ -54,7 +54,7 @@ export async function forgetHost(
 ): Promise<boolean> {
   const { cluster } = session
   const store = await session.state.openPki()
-  const members = (store?.ended ?? []).filter(({ peer }) => peer.address === address)
+  const members = (store?.records.ended ?? []).filter(({ peer }) => peer.address === address)
   const states = await observeEnded(session, members)
   const running = members.find((member) => states.get(member) === 'runs')
   if (running !== undefined) {
@@ -62,7 +62,7 @@ export async function forgetHost(
     throw refusedError({ message, next: next.slice(0, 1) })
   }
   if (members.length === 0) return false
-  await store?.forgetEnded(({ peer }) => peer.address === address)
+  await store?.records.forgetEnded(({ peer }) => peer.address === address)
   emit({
     type: 'note',
     message: `${address}: the member of the ended cluster is no longer recorded`,
@@ -80,7 +80,7 @@ export async function observeEnded<Member extends RecordedMember>(
 ): Promise<Map<Member, EndedState>> {
   const asked = members.filter(({ guessed }) => guessed !== true)
   if (asked.length === 0) return new Map()
-  const { connectAll } = await import('../host/connect.ts')
+  const { connectAll } = await import('#host/connect.ts')
   const keyOf = ({ name, peer }: Member): string => `${name} at ${peer.address}`
   const connections = await connectAll(new Map(asked.map((member) => [keyOf(member), member.ssh])), {
     concurrency: cluster.concurrency,

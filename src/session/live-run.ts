@@ -1,8 +1,8 @@
-import { shellFile } from '../base/shell-file.ts'
-import { AnotherRun } from '../engine/locks.ts'
-import { DeployErrors } from '../base/errors.ts'
-import { runScript } from '../engine/run-script.ts'
-import { OperationUnfinished } from '../preflight/unfinished.ts'
+import { DeployErrors } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { AnotherRun } from '#engine/locks.ts'
+import { runScript } from '#engine/run-script.ts'
+import { OperationUnfinished } from '#preflight/unfinished.ts'
 import type { Session } from './session.ts'
 
 export function isUnfinished(error: unknown): boolean {

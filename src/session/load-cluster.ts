@@ -1,6 +1,6 @@
-import type { Cluster, RevealSecret } from '../inventory/model.ts'
-import { openState, type StoredState } from '../state/state.ts'
-import type { Emit } from '../engine/events.ts'
+import type { Emit } from '#engine/events.ts'
+import type { Cluster, RevealSecret } from '#inventory/model.ts'
+import { openState, type StoredState } from '#state/state.ts'
 import { sharerOf } from './sharing.ts'
 
 /** What the controller has of a cluster before it connects to a host. */

@@ -1,5 +1,5 @@
-import type { Connection } from '../host/host.ts'
-import type { Machine } from '../inventory/model.ts'
+import type { Connection } from '#host/host.ts'
+import type { Machine } from '#inventory/model.ts'
 import { connectToAll, type Connecting } from './connect.ts'
 import type { Session } from './session.ts'
 

@@ -1,8 +1,8 @@
-import { DeployError, exitCode } from '../base/errors.ts'
-import type { Connection } from '../host/host.ts'
-import type { Cluster, NodeName, SshTarget } from '../inventory/model.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
+import type { Connection } from '#host/host.ts'
+import { narrowed } from '#inventory/find-node.ts'
+import type { Cluster, NodeName, SshTarget } from '#inventory/model.ts'
 import { closeAll, connectToLiving, type Connecting } from './connect.ts'
-import { narrowed } from '../inventory/find-node.ts'
 import { clusterFor, type LocalCluster } from './load-cluster.ts'
 import { fetchSharedState, Reopen } from './sharing.ts'
 

@@ -1,10 +1,10 @@
-import type { Emit } from '../engine/events.ts'
-import { clientUrls } from '../inventory/network/urls.ts'
-import type { Cluster } from '../inventory/model.ts'
-import { clusterAlarms } from '../observe/cluster-alarms.ts'
-import { activeAlarms } from '../observe/active-alarms.ts'
-import { memberList } from '../observe/members.ts'
-import type { ObservedState } from '../observe/state.ts'
+import type { Emit } from '#engine/events.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { clientUrls } from '#inventory/network/urls.ts'
+import { activeAlarms } from '#observe/active-alarms.ts'
+import { clusterAlarms } from '#observe/cluster-alarms.ts'
+import { memberList } from '#observe/members.ts'
+import type { ObservedState } from '#observe/state.ts'
 import type { Session } from './session.ts'
 
 export function reportEndpoints(emit: Emit, cluster: Cluster): void {

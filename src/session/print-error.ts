@@ -1,7 +1,7 @@
-import type { ExitCode } from '../base/errors.ts'
-import { colorsOf } from '../ui/colors.ts'
-import { errorJson, exitCodeOf, wordError } from '../ui/errors.ts'
-import { jsonLine } from '../ui/json.ts'
+import type { ExitCode } from '#base/errors.ts'
+import { colorsOf } from '#ui/colors.ts'
+import { errorJson, exitCodeOf, wordError } from '#ui/errors.ts'
+import { jsonLine } from '#ui/json.ts'
 
 /** Prints an error as text on stderr. */
 export async function wordFailure(error: unknown): Promise<void> {

@@ -1,8 +1,8 @@
-import { usageError, DeployError } from '../base/errors.ts'
-import type { RevealSecret, SecretSource } from '../inventory/model.ts'
-import { Secret } from '../base/secret.ts'
-import { readText } from '../base/text-file.ts'
-import type { AskPerson } from '../ui/ask.ts'
+import { usageError, DeployError } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
+import { readText } from '#base/text-file.ts'
+import type { RevealSecret, SecretSource } from '#inventory/model.ts'
+import type { AskPerson } from '#ui/ask.ts'
 
 /** Reads each secret only once, so that seven hosts with the same password ask one question. */
 export function secretReader(ask: Pick<AskPerson, 'secret'>): RevealSecret {

@@ -1,31 +1,31 @@
 import { randomBytes } from 'node:crypto'
 import { basename } from 'node:path'
 
-import { commandTraits } from '../engine/command-traits.ts'
-import type { Emit, RunEvent, RunSummary } from '../engine/events.ts'
-import type { RunContext } from '../engine/run-context.ts'
-import { DeployErrors, type ExitCode } from '../base/errors.ts'
-import { installFolders, layoutOf } from '../deployed/layout.ts'
-import type { Connection, Fence } from '../host/host.ts'
-import type { Cluster, NodeName, RevealSecret } from '../inventory/model.ts'
-import { commandTimeout } from '../inventory/timeouts.ts'
-import { administratorAtHost } from '../base/own-user.ts'
-import type { AskPerson } from '../ui/ask.ts'
-import { errorJson, exitCodeOf } from '../ui/errors.ts'
-import { chooseRenderer, openRenderer, silentUntilChange } from '../ui/renderer.ts'
-import { openRunLog, type RunLog } from '../ui/run-log.ts'
+import { DeployErrors, type ExitCode } from '#base/errors.ts'
+import { administratorAtHost } from '#base/own-user.ts'
+import { installFolders, layoutOf } from '#deployed/layout.ts'
+import { commandTraits } from '#engine/command-traits.ts'
+import type { Emit, RunEvent, RunSummary } from '#engine/events.ts'
+import type { RunContext } from '#engine/run-context.ts'
+import type { Connection, Fence } from '#host/host.ts'
+import { loadInventory } from '#inventory/load.ts'
+import { InventoryMistake } from '#inventory/mistake.ts'
+import type { Cluster, NodeName, RevealSecret } from '#inventory/model.ts'
+import { readSource } from '#inventory/source/read.ts'
+import { commandTimeout } from '#inventory/timeouts.ts'
+import type { StoredState } from '#state/state.ts'
+import type { AskPerson } from '#ui/ask.ts'
+import { errorJson, exitCodeOf } from '#ui/errors.ts'
+import { chooseRenderer, openRenderer, silentUntilChange } from '#ui/renderer.ts'
+import { openRunLog, type RunLog } from '#ui/run-log.ts'
 import { closeAll, reconnecting, unreachable } from './connect.ts'
 import { openDialog } from './dialog.ts'
 import { features, type RunRecorder } from './feature.ts'
 import { isUnfinished, liveRun } from './live-run.ts'
+import { openCluster, type Opened, type Reaching } from './open.ts'
 import type { ChangeOptions } from './options.ts'
 import { answerFailure, wordFailure } from './print-error.ts'
 import { withSharedState, type Sharing } from './sharing.ts'
-import { InventoryMistake } from '../inventory/mistake.ts'
-import { readSource } from '../inventory/source/read.ts'
-import type { StoredState } from '../state/state.ts'
-import { loadInventory } from '../inventory/load.ts'
-import { openCluster, type Opened, type Reaching } from './open.ts'
 
 /** The inventory, connections and output of a running command. */
 export interface Session {
@@ -190,7 +190,7 @@ async function withLines(error: unknown): Promise<unknown> {
   if (first === undefined) return error
   const { file } = first.place
   const [{ linesOf }, source] = await Promise.all([
-    import('../inventory/source/line-of.ts'),
+    import('#inventory/source/line-of.ts'),
     readSource(file).catch(() => ''),
   ])
   const lineOf = linesOf(source)

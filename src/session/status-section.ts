@@ -1,10 +1,10 @@
-import type { Cluster, NodeName } from '../inventory/model.ts'
-import type { ObserveContext } from '../observe/hosts.ts'
-import type { RejectedSource } from '../observe/network/rejected-sources.ts'
-import type { ObservedWire } from '../observe/network/tls-endpoints.ts'
-import type { ObservedState } from '../observe/state.ts'
-import type { PkiStore } from '../pki/store.ts'
-import type { Colors } from '../ui/colors.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import type { ObserveContext } from '#observe/hosts.ts'
+import type { RejectedSource } from '#observe/network/rejected-sources.ts'
+import type { ObservedWire } from '#observe/network/tls-endpoints.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import type { Colors } from '#ui/colors.ts'
 import type { MachineContext } from './machines.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { takeLocks } from '../engine/locks.ts'
+import { takeLocks } from '#engine/locks.ts'
 import { contextOf, type Session } from './session.ts'
 
 /** Holds the locks of all hosts for work without stages. The signal of `locked` also aborts if a lock is lost. */

@@ -1,7 +1,7 @@
-import { mayBeMember } from '../observe/members.ts'
-import type { Node, NodeName } from '../inventory/model.ts'
-import { newNodes } from '../observe/new-nodes.ts'
-import type { ObservedState } from '../observe/state.ts'
+import type { Node, NodeName } from '#inventory/model.ts'
+import { mayBeMember } from '#observe/members.ts'
+import { newNodes } from '#observe/new-nodes.ts'
+import type { ObservedState } from '#observe/state.ts'
 import type { Session } from './session.ts'
 
 /**

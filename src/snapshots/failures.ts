@@ -1,7 +1,7 @@
-import { suggest } from '../base/suggest.ts'
-import type { ScriptResult } from '../engine/run-script.ts'
-import type { Host } from '../host/host.ts'
-import { SourceFailed } from '../transfer/receive.ts'
+import { suggest } from '#base/suggest.ts'
+import type { ScriptResult } from '#engine/run-script.ts'
+import type { Host } from '#host/host.ts'
+import { SourceFailed } from '#transfer/receive.ts'
 
 /** The exit code of save.sh. */
 const noSpace = 3

@@ -1,9 +1,9 @@
 import { rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 
-import { runScript } from '../engine/run-script.ts'
-import type { ObserveContext } from '../observe/hosts.ts'
-import { abandonedParts } from '../transfer/part-files.ts'
+import { runScript } from '#engine/run-script.ts'
+import type { ObserveContext } from '#observe/hosts.ts'
+import { abandonedParts } from '#transfer/part-files.ts'
 import type { Kept } from './large.ts'
 import { findKeptScript, isKeptFolder, parseHeader } from './save-script.ts'
 

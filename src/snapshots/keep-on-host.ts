@@ -1,11 +1,11 @@
-import { DeployError } from '../base/errors.ts'
-import { shellFile } from '../base/shell-file.ts'
-import { hostOf } from '../engine/observe.ts'
-import { runScript } from '../engine/run-script.ts'
-import { task } from '../engine/task.ts'
-import { memberAccess } from '../observe/etcdctl-shell.ts'
-import type { ObservedState } from '../observe/state.ts'
-import type { BeforeChange } from '../session/operation/snapshot-before.ts'
+import { DeployError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { hostOf } from '#engine/observe.ts'
+import { runScript } from '#engine/run-script.ts'
+import { task } from '#engine/task.ts'
+import { memberAccess } from '#observe/etcdctl-shell.ts'
+import type { ObserveContext } from '#observe/hosts.ts'
+import type { ObservedState } from '#observe/state.ts'
 import { saveTimeoutMs } from './save-script.ts'
 import { healthiest } from './take.ts'
 
@@ -14,7 +14,7 @@ import { healthiest } from './take.ts'
  * deleted automatically.
  */
 export async function keepOnHost(
-  { of: session, without, leaving }: BeforeChange,
+  { of: session, without, leaving }: { of: ObserveContext; without?: string | undefined; leaving?: string | undefined },
   observed: ObservedState,
   name: string,
 ): Promise<void> {

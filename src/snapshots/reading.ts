@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs'
 
-import { task, type OnProgress } from '../engine/task.ts'
-import { chooseRenderer, openRenderer } from '../ui/renderer.ts'
+import { task, type OnProgress } from '#engine/task.ts'
+import { chooseRenderer, openRenderer } from '#ui/renderer.ts'
 
 /** A smaller file is read within a few seconds. */
 const shownFromBytes = 256 * 2 ** 20

@@ -1,12 +1,12 @@
 import * as z from 'zod'
 
-import type { Script } from '../host/host.ts'
-import { layoutOf } from '../deployed/layout.ts'
-import type { Cluster, Node } from '../inventory/model.ts'
-import { memberAccess } from '../observe/etcdctl-shell.ts'
-import { cleanLine } from '../ui/text.ts'
-import { shellFile } from '../base/shell-file.ts'
-import { timeForSize } from '../base/time-for-size.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { timeForSize } from '#base/time-for-size.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { Script } from '#host/host.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { memberAccess } from '#observe/etcdctl-shell.ts'
+import { cleanLine } from '#ui/text.ts'
 
 /** The line before the data. */
 export interface SnapshotHeader {

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 
-import { removePath, writeFiles } from '../base/durable-files.ts'
-import { localOperationText, parseOperation, type LocalRecord, type OperationRecord } from '../engine/operation.ts'
-import { refuseUnwritable } from '../pki/writable.ts'
+import { removePath, writeFiles } from '#base/durable-files.ts'
+import { localOperationText, parseOperation, type LocalRecord, type OperationRecord } from '#engine/operation.ts'
+import { refuseUnwritable } from '#pki/writable.ts'
 
 export function recordFile(path: string): LocalRecord {
   return {

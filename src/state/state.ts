@@ -1,11 +1,11 @@
 import { dirname, join } from 'node:path'
 
-import { hideFromGit, makeDirectory } from '../base/durable-files.ts'
-import type { LocalRecord } from '../engine/operation.ts'
-import type { Cluster, RevealSecret } from '../inventory/model.ts'
-import { createAdoptedPki, createPki, createPkiFrom, openPki, type AdoptedPki, type ImportedCa } from '../pki/open.ts'
-import { passphraseFrom } from '../pki/passphrase.ts'
-import type { CrlTimes, PkiStore } from '../pki/store.ts'
+import { hideFromGit, makeDirectory } from '#base/durable-files.ts'
+import type { LocalRecord } from '#engine/operation.ts'
+import type { Cluster, RevealSecret } from '#inventory/model.ts'
+import { createAdoptedPki, createPki, createPkiFrom, openPki, type AdoptedPki, type ImportedCa } from '#pki/open.ts'
+import { passphraseFrom } from '#pki/passphrase.ts'
+import type { CrlTimes, PkiStore } from '#pki/store.ts'
 import { recordFile } from './record-file.ts'
 
 /**

@@ -1,5 +1,5 @@
-import type { EtcdStep } from '../desired/state.ts'
-import { shellFile } from '../base/shell-file.ts'
+import { shellFile } from '#base/shell-file.ts'
+import type { EtcdStep } from '#desired/state.ts'
 import { changeEach } from './host-change.ts'
 
 /** Creates the user and group of etcd, and the group whose members can read the admin certificate. */

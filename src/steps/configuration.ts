@@ -1,13 +1,13 @@
-import { shellFile } from '../base/shell-file.ts'
-import type { NodeName } from '../inventory/model.ts'
-import { differing, putFiles, type DesiredFile } from '../desired/file.ts'
-import { hasWholeMember } from '../observe/data/member-data.ts'
-import { runsAsDesired } from '../desired/compare-process.ts'
-import { reachedHosts, withHost, type ReachedHost, type ObservedState, type ObservedUnit } from '../observe/state.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { runsAsDesired } from '#desired/compare-process.ts'
+import { differing, putFiles, type DesiredFile } from '#desired/file.ts'
+import { startFiles, type EtcdChange, type EtcdStep } from '#desired/state.ts'
+import type { NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { hasWholeMember } from '#observe/data/member-data.ts'
+import { reachedHosts, withHost, type ReachedHost, type ObservedState, type ObservedUnit } from '#observe/state.ts'
 import { hostChange } from './host-change.ts'
 import { mayRestartTogether } from './start.ts'
-import { startFiles, type EtcdChange, type EtcdStep } from '../desired/state.ts'
-import { clusterOn } from '../inventory/paths/cluster-on.ts'
 
 /**
  * Writes the environment file and unit of members that need no rolling restart: stopped members, members that already

@@ -1,12 +1,12 @@
-import { layoutOf } from '../deployed/layout.ts'
-import { marksAsRoot } from '../deployed/service/unit.ts'
-import { clusterOn } from '../inventory/paths/cluster-on.ts'
-import type { Cluster, HostCluster, NodeName } from '../inventory/model.ts'
-import { reachedHosts, withFiles, type ObservedFile, type ReachedHost } from '../observe/state.ts'
-import type { EtcdStep, EtcdChange } from '../desired/state.ts'
-import { shellFile } from '../base/shell-file.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { marksAsRoot } from '#deployed/service/unit.ts'
+import type { EtcdStep, EtcdChange } from '#desired/state.ts'
+import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { otherDataOwner } from '#observe/data/data-owner.ts'
+import { reachedHosts, withFiles, type ObservedFile, type ReachedHost } from '#observe/state.ts'
 import { changeEach, hostChange } from './host-change.ts'
-import { otherDataOwner } from '../observe/data/data-owner.ts'
 
 /** Creates the directories and sets their permissions. Among existing files, only the data gets a new owner. */
 export const directories: EtcdStep = {

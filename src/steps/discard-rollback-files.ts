@@ -1,11 +1,11 @@
-import { envValues } from '../etcd/settings/env-file.ts'
-import { layoutOf } from '../deployed/layout.ts'
-import { shellFile } from '../base/shell-file.ts'
-import { isHealthy } from '../observe/members.ts'
-import { differencesBetween, runsReplacedBinary } from '../desired/compare-process.ts'
-import type { ReachedHost } from '../observe/state.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { differencesBetween, runsReplacedBinary } from '#desired/compare-process.ts'
+import type { EtcdStep } from '#desired/state.ts'
+import { envValues } from '#etcd/settings/env-file.ts'
+import { isHealthy } from '#observe/members.ts'
+import type { ReachedHost } from '#observe/state.ts'
 import { changeEach, without } from './host-change.ts'
-import type { EtcdStep } from '../desired/state.ts'
 
 /**
  * If the controller is killed during a restart, the host keeps the replaced files for a rollback. Once the member is

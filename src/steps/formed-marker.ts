@@ -1,9 +1,9 @@
-import { layoutOf } from '../deployed/layout.ts'
-import { differing, putFiles, textFile, withInstalled, type DesiredFile } from '../desired/file.ts'
-import { isUntouched } from '../observe/foreign/as-found.ts'
-import { isHealthy } from '../observe/members.ts'
-import { reached, reachedHosts, withHost, type ObservedFormedMarker, type ReachedHost } from '../observe/state.ts'
-import type { DesiredMember, DesiredState, EtcdStep } from '../desired/state.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { differing, putFiles, textFile, withInstalled, type DesiredFile } from '#desired/file.ts'
+import type { DesiredMember, DesiredState, EtcdStep } from '#desired/state.ts'
+import { isUntouched } from '#observe/foreign/as-found.ts'
+import { isHealthy } from '#observe/members.ts'
+import { reached, reachedHosts, withHost, type ObservedFormedMarker, type ReachedHost } from '#observe/state.ts'
 
 /**
  * Once every member is healthy, each host records outside the data directory that its cluster was formed. Usually the

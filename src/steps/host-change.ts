@@ -1,6 +1,6 @@
-import type { EtcdChange } from '../desired/state.ts'
-import type { HostCluster, NodeName } from '../inventory/model.ts'
-import { reachedHosts, withHost, type ObservedState, type ReachedHost } from '../observe/state.ts'
+import type { EtcdChange } from '#desired/state.ts'
+import type { HostCluster, NodeName } from '#inventory/model.ts'
+import { reachedHosts, withHost, type ObservedState, type ReachedHost } from '#observe/state.ts'
 
 /** A change whose effects are all on its own host. */
 export interface HostChange extends Omit<EtcdChange, 'host' | 'predict'> {

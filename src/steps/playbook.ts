@@ -1,8 +1,8 @@
-import type { Problem } from '../engine/problem.ts'
-import { nextWave } from '../engine/plan.ts'
-import type { Cluster } from '../inventory/model.ts'
-import type { ObservedState } from '../observe/state.ts'
-import type { EtcdStep, EtcdStage } from '../desired/state.ts'
+import type { EtcdStep, EtcdStage } from '#desired/state.ts'
+import { nextWave } from '#engine/plan.ts'
+import type { Problem } from '#engine/problem.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ObservedState } from '#observe/state.ts'
 
 /** The stages of a command, in their order. */
 export interface Playbook {

@@ -1,12 +1,12 @@
-import { diffOf, differing, withInstalled, type DesiredFile } from '../desired/file.ts'
-import { memberFailure, memberState } from './scripts/startup-failure.ts'
+import { describeDifferences, runsAsDesired } from '#desired/compare-process.ts'
+import { diffOf, differing, withInstalled, type DesiredFile } from '#desired/file.ts'
+import { startFiles, type DesiredMember, type DesiredState, type EtcdChange, type EtcdStep } from '#desired/state.ts'
+import { hasQuorum, isLeader, memberArguments, transfereeFor, turnOf } from '#observe/members.ts'
+import { namedAddresses, peersToReach, reachesPeers } from '#observe/network/peer-connections.ts'
+import { reachedHosts, withHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { restartMember } from './scripts/start-and-restart.ts'
-import { hasQuorum, isLeader, memberArguments, transfereeFor, turnOf } from '../observe/members.ts'
-import { namedAddresses, peersToReach, reachesPeers } from '../observe/network/peer-connections.ts'
-import { describeDifferences, runsAsDesired } from '../desired/compare-process.ts'
-import { reachedHosts, withHost, type ReachedHost, type ObservedState } from '../observe/state.ts'
+import { memberFailure, memberState } from './scripts/startup-failure.ts'
 import { healthyAfterStart } from './start.ts'
-import { startFiles, type DesiredMember, type DesiredState, type EtcdChange, type EtcdStep } from '../desired/state.ts'
 
 /** A restart of members whose process differs from the desired state, with new files. */
 export const whereItDiffers: Pick<Restart, 'replaces' | 'reasonFor'> = {

@@ -1,12 +1,24 @@
-import { idsOfNewCluster } from '../etcd/member-ids.ts'
-import { peerUrl } from '../inventory/network/urls.ts'
-import type { Script } from '../host/host.ts'
-import { clusterOn } from '../inventory/paths/cluster-on.ts'
-import type { Cluster, NodeName } from '../inventory/model.ts'
+import { describeDifferences, runsAsDesired } from '#desired/compare-process.ts'
+import type { DesiredMember, DesiredState, EtcdChange, EtcdStep } from '#desired/state.ts'
+import { idsOfNewCluster } from '#etcd/member-ids.ts'
+import type { Script } from '#host/host.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { peerUrl } from '#inventory/network/urls.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { hasQuorum, isHealthy, memberArguments, voters } from '#observe/members.ts'
+import { namedAddresses, peersToReach } from '#observe/network/peer-connections.ts'
+import {
+  reached,
+  reachedHosts,
+  withHost,
+  type ObservedEtcd,
+  type ReachedHost,
+  type ObservedState,
+} from '#observe/state.ts'
 import { pushAsItStarts } from './binaries.ts'
 import { insteadOfStart } from './catch-up.ts'
+import { memoryOf, remembering } from './formed-marker.ts'
 import { hostChange } from './host-change.ts'
-import { memberFailure, memberState } from './scripts/startup-failure.ts'
 import {
   archiveEmptyLog,
   restartMember,
@@ -15,19 +27,7 @@ import {
   startMember,
   waitForMember,
 } from './scripts/start-and-restart.ts'
-import { hasQuorum, isHealthy, memberArguments, voters } from '../observe/members.ts'
-import { namedAddresses, peersToReach } from '../observe/network/peer-connections.ts'
-import { memoryOf, remembering } from './formed-marker.ts'
-import { describeDifferences, runsAsDesired } from '../desired/compare-process.ts'
-import {
-  reached,
-  reachedHosts,
-  withHost,
-  type ObservedEtcd,
-  type ReachedHost,
-  type ObservedState,
-} from '../observe/state.ts'
-import type { DesiredMember, DesiredState, EtcdChange, EtcdStep } from '../desired/state.ts'
+import { memberFailure, memberState } from './scripts/startup-failure.ts'
 
 /**
  * Starts all stopped members at once and waits until they are healthy. With `Type=notify`, systemd reports a member as

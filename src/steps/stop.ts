@@ -1,12 +1,12 @@
-import { arithmeticOf, quorumOf } from '../etcd/quorum.ts'
-import type { Cluster, NodeName } from '../inventory/model.ts'
-import { memberAccess } from '../observe/etcdctl-shell.ts'
-import { memberState } from './scripts/startup-failure.ts'
-import { isLeader, transfereeFor, turnOf, voters } from '../observe/members.ts'
-import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
-import type { EtcdChange, HostsStep } from '../desired/state.ts'
+import { shellFile } from '#base/shell-file.ts'
+import type { EtcdChange, HostsStep } from '#desired/state.ts'
+import { arithmeticOf, quorumOf } from '#etcd/quorum.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { memberAccess } from '#observe/etcdctl-shell.ts'
+import { isLeader, transfereeFor, turnOf, voters } from '#observe/members.ts'
+import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { hostChange, stopped } from './host-change.ts'
-import { shellFile } from '../base/shell-file.ts'
+import { memberState } from './scripts/startup-failure.ts'
 
 /** Stops all followers at once and then the leader, so that no member becomes leader just before it is stopped. */
 export const stopAll: HostsStep = {

@@ -1,4 +1,4 @@
-import type { Script } from '../host/host.ts'
+import type { Script } from '#host/host.ts'
 
 /** As in `report_growth` of prelude.sh. */
 const leastBytes = 16 * 2 ** 20

@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs'
 import { pipeline, Readable } from 'node:stream'
 import { createGzip } from 'node:zlib'
 
-import { DeployError } from '../base/errors.ts'
+import { DeployError } from '#base/errors.ts'
 import type { Piece } from './pieces.ts'
 
 /** A part of a file that is hashed while it is read. */

@@ -2,7 +2,7 @@ import { existsSync, linkSync, lstatSync, readdirSync, renameSync, unlinkSync } 
 import { rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 
-import { usageError, type DeployError } from '../base/errors.ts'
+import { usageError, type DeployError } from '#base/errors.ts'
 
 /** A hidden file that a download of an ended run has left. */
 export interface Part {

@@ -1,9 +1,9 @@
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
 
-import type { Ask } from '../engine/events.ts'
-import { DeployError, exitCode, refusedError } from '../base/errors.ts'
-import { Secret } from '../base/secret.ts'
+import { DeployError, exitCode, refusedError } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
+import type { Ask } from '#engine/events.ts'
 import { cleanLine, wrap } from './text.ts'
 
 export interface AskPerson extends Ask {

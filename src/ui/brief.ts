@@ -1,4 +1,4 @@
-import type { RunEvent } from '../engine/events.ts'
+import type { RunEvent } from '#engine/events.ts'
 import { showsDiffs } from './phrases.ts'
 
 /** Decides what a log shows without `--verbose`. */

@@ -1,4 +1,4 @@
-import { filesOf } from '../base/diff.ts'
+import { filesOf } from '#base/diff.ts'
 import type { Colors } from './colors.ts'
 import { clean, cut, cleanLine } from './text.ts'
 import { countText } from './units.ts'

@@ -1,4 +1,4 @@
-import { DeployError, DeployErrors, exitCode, specificCode, type ErrorJson, type ExitCode } from '../base/errors.ts'
+import { DeployError, DeployErrors, exitCode, specificCode, type ErrorJson, type ExitCode } from '#base/errors.ts'
 import type { Colors } from './colors.ts'
 import { adviceLines, cleanLine, lastLines } from './text.ts'
 

@@ -1,7 +1,7 @@
-import { suggestionsIn, type Suggesting } from '../base/suggest.ts'
+import type { ErrorJson } from '#base/errors.ts'
+import { suggestionsIn, type Suggesting } from '#base/suggest.ts'
+import type { RunEvent } from '#engine/events.ts'
 import type { HostEvent, HostLine } from './host-lines.ts'
-import type { ErrorJson } from '../base/errors.ts'
-import type { RunEvent } from '../engine/events.ts'
 import type { Renderer } from './renderer.ts'
 
 /** Prints a line for each event. `v` increases only with incompatible changes. */

@@ -1,5 +1,5 @@
-import { commandTraits } from '../engine/command-traits.ts'
-import type { RunEvent } from '../engine/events.ts'
+import { commandTraits } from '#engine/command-traits.ts'
+import type { RunEvent } from '#engine/events.ts'
 import { adviceLines } from './text.ts'
 import { amountText, countText, durationText } from './units.ts'
 

@@ -1,4 +1,4 @@
-import type { RunEvent } from '../engine/events.ts'
+import type { RunEvent } from '#engine/events.ts'
 import { brief } from './brief.ts'
 import type { Colors } from './colors.ts'
 import { diffLines, diffPrinter } from './diff.ts'

@@ -1,4 +1,4 @@
-import type { Emit, RunEvent } from '../engine/events.ts'
+import type { Emit, RunEvent } from '#engine/events.ts'
 import { colorsOf, type Environment } from './colors.ts'
 import { jsonRenderer } from './json.ts'
 

@@ -2,8 +2,8 @@ import { closeSync, openSync, readdirSync, renameSync, rmSync, writeSync } from 
 import { homedir } from 'node:os'
 import { isAbsolute, join } from 'node:path'
 
-import { makeDirectory } from '../base/durable-files.ts'
-import type { RunEvent } from '../engine/events.ts'
+import { makeDirectory } from '#base/durable-files.ts'
+import type { RunEvent } from '#engine/events.ts'
 import type { Environment } from './colors.ts'
 import { jsonLine } from './json.ts'
 

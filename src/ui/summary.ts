@@ -1,5 +1,5 @@
-import type { RunSummary } from '../engine/events.ts'
-import { exitCode } from '../base/errors.ts'
+import { exitCode } from '#base/errors.ts'
+import type { RunSummary } from '#engine/events.ts'
 import type { Colors } from './colors.ts'
 import { cleanLine } from './text.ts'
 import { countText, durationText } from './units.ts'

@@ -1,7 +1,8 @@
 import type { CommandUnknownOpts, CommanderError } from '@commander-js/extra-typings'
-import { suggestFor } from '../../src/base/suggest.ts'
-import { program } from '../../src/cli/program.ts'
-import { unknownCommand } from '../../src/cli/unknown-command.ts'
+
+import { suggestFor } from '#base/suggest.ts'
+import { program } from '#cli/program.ts'
+import { unknownCommand } from '#cli/unknown-command.ts'
 
 /** Returns why the program rejects these arguments, or undefined if it accepts them. No command runs. */
 export async function misuse(words: readonly string[]): Promise<CommanderError | Error | undefined> {

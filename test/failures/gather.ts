@@ -1,5 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
+
 import type { RunnerTestCase, RunnerTestSuite } from 'vitest'
+
 import { recentRuns } from '../instruments/recent-runs.ts'
 import { usedSeed } from '../instruments/seeded.ts'
 import { stateFiles } from '../lab/lab.ts'

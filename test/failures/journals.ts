@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { containers } from '../lab/docker.ts'
 import { allHosts, labHost, onHost, type HostName } from '../lab/lab.ts'
 

@@ -1,4 +1,4 @@
-import { quote } from '../../src/base/quote.ts'
+import { quote } from '#base/quote.ts'
 
 export interface Which {
   /** The path of the file in the repository. */

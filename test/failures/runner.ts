@@ -1,4 +1,5 @@
 import { TestRunner, type RunnerTestCase, type RunnerTestSuite, type TestTryOptions } from 'vitest'
+
 import type { Part } from './gather.ts'
 
 /** Runs the integration tests, and explains those that fail. */

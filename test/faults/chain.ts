@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { newMoments, type Hit } from '../instruments/moments.ts'
 import type { Run, RunOptions } from '../instruments/run-cli.ts'
 import { eventText } from '../integration/support/run-events.ts'

@@ -1,7 +1,8 @@
 import { expect } from 'vitest'
+
 import { difference, lockIsFree, temporaryIn } from '../integration/kill/leftovers.ts'
-import { storeOf } from '../integration/support/store.ts'
 import { summaryOf, eventText } from '../integration/support/run-events.ts'
+import { storeOf } from '../integration/support/store.ts'
 import { hostOutput } from '../lab/lab.ts'
 import { archivedData, type FaultCluster } from './fault-cluster.ts'
 
@@ -41,5 +42,7 @@ export async function expectIntact(
     expect(other, `${at}: what is on ${host}: ${other.join('; ')}`).toEqual([])
   }
   expect(temporaryIn(cluster.site.folder), at).toEqual([])
-  expect((await storeOf(cluster.site)).formed?.clusterId, `${at}: pki/ remembers the cluster`).toMatch(/^[0-9a-f]+$/)
+  expect((await storeOf(cluster.site)).records.formed?.clusterId, `${at}: pki/ remembers the cluster`).toMatch(
+    /^[0-9a-f]+$/,
+  )
 }

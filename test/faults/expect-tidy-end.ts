@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { nthEvent } from '../instruments/kill-events.ts'
 import type { Run } from '../instruments/run-cli.ts'
 import { eventsOf, problemsOf, eventText } from '../integration/support/run-events.ts'

@@ -1,9 +1,10 @@
 import { tmpdir } from 'node:os'
+
+import type { Clients } from '../instruments/recorder.ts'
 import { listFiles } from '../integration/kill/leftovers.ts'
 import { clientsAt } from '../integration/support/cluster.ts'
-import { newSite, type Site, type SiteOptions } from '../integration/support/site.ts'
 import { expectDone } from '../integration/support/run-events.ts'
-import type { Clients } from '../instruments/recorder.ts'
+import { newSite, type Site, type SiteOptions } from '../integration/support/site.ts'
 import { setAddresses } from '../lab/addresses.ts'
 import { createDisk } from '../lab/disks.ts'
 import { labHost, labReset, type NodeName } from '../lab/lab.ts'

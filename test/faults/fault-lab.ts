@@ -1,5 +1,6 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
+
 import { LabError } from '../lab/process.ts'
 import type { Result, Trial } from './trials.ts'
 

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+
 import { labs as labNumbers } from '../gate/lab.ts'
 import { commitNow, programNow } from '../gate/where-run.ts'
 import { disksMissing } from '../lab/disks.ts'

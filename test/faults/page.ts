@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { machineLines, minuteNow } from '../gate/where-run.ts'
 import { run } from '../lab/process.ts'
 import { newestRelease } from '../lab/releases/prepare.ts'

@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+
 import { runTrials, type Outcome, type Running } from './run-trials.ts'
 import { releaseTrials, trialName, type Result, type Trial } from './trials.ts'
 

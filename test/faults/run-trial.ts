@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { expectUnharmed } from '../instruments/expect-unharmed.ts'
 import { countEvents, nthEvent } from '../instruments/kill-events.ts'
 import type { Report } from '../instruments/recorder.ts'

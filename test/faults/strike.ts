@@ -1,13 +1,14 @@
 import type { ChildProcess } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { RunEvent } from '../../src/engine/events.ts'
+
+import type { RunEvent } from '#engine/events.ts'
 import type { Run, RunOptions } from '../instruments/run-cli.ts'
 import { seededRandom, testSeed } from '../instruments/seeded.ts'
 import { isStopped } from '../instruments/while-stopped.ts'
 import { blackout } from '../integration/support/blackout.ts'
 import type { NodeName } from '../lab/lab.ts'
-import { faultOf, type FaultName } from './faults.ts'
 import { hosts } from './fault-cluster.ts'
+import { faultOf, type FaultName } from './faults.ts'
 
 /** Starts the run and causes the fault at its event. The fault is undone before this function returns. */
 export async function runStruck(

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { debianMissing } from '../lab/debian.ts'
 import { cache } from '../lab/folders.ts'
 import { labHost, type NodeName } from '../lab/lab.ts'

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { cache } from '../lab/folders.ts'
 import { mustRun } from '../lab/process.ts'
 import { architecture } from '../lab/releases/versions.ts'

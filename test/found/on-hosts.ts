@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+
 import { hostOutput, labHost, onHost, type NodeName } from '../lab/lab.ts'
 import { mustRun } from '../lab/process.ts'
 import { oneRelease } from '../lab/releases/prepare.ts'

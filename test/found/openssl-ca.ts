@@ -2,6 +2,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import type { ForeignPair } from '../integration/support/foreign-ca.ts'
 import { mustRun } from '../lab/process.ts'
 

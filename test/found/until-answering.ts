@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { etcdApi } from '../instruments/etcd-api.ts'
 import { LabError } from '../lab/process.ts'
 import type { FoundCluster } from './found.ts'

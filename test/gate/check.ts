@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { mustRun, run, type Ran } from '../lab/process.ts'
 import { shellScripts } from './shell-scripts.ts'
 import { shellcheck } from './shellcheck.ts'

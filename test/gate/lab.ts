@@ -1,5 +1,6 @@
 import { connect } from 'node:net'
 import { join } from 'node:path'
+
 import { engineNeeds } from '../lab/engine.ts'
 import { labNumber } from '../lab/hosts.ts'
 import { labHost, labUp, nodes } from '../lab/lab.ts'

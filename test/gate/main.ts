@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { parseArgs } from 'node:util'
+
 import { defaultSuite, type Suite } from '../lab/suites.ts'
 import { runLabFiles, type LabRun } from './lab-files.ts'
 import { bringUpLab, startLabs } from './lab.ts'

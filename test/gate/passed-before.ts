@@ -1,5 +1,6 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { cache } from '../lab/folders.ts'
 import { commitNow } from './where-run.ts'
 

@@ -1,5 +1,7 @@
 import { writeFileSync } from 'node:fs'
+
 import type { Reporter, TestModule } from 'vitest/node'
+
 import type { Counts } from './stage.ts'
 
 export interface FileResult extends Counts {

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+
 import { mustRun } from '../lab/process.ts'
 
 /** Returns the scripts that no other script sources. With `changed`, returns only those that contain one of these files. */

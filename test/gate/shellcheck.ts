@@ -1,5 +1,6 @@
 import { globSync } from 'node:fs'
 import { join, normalize } from 'node:path'
+
 import { run, type Ran } from '../lab/process.ts'
 import { unpackedPackages } from '../lab/releases/unpacked.ts'
 import { architecture } from '../lab/releases/versions.ts'

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { cpus, release, totalmem } from 'node:os'
+
 import { run } from '../lab/process.ts'
 
 /** Returns the tested commit, with `-dirty` if files differ from it. */

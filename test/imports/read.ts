@@ -64,5 +64,6 @@ function constantText(node: Node): string | undefined {
 
 function targetOf(file: string, specifier: string): string | undefined {
   if (specifier === 'etcd-deploy') return 'src/index.ts'
+  if (specifier.startsWith('#')) return `src/${specifier.slice(1)}`
   return specifier.startsWith('.') ? posix.join(posix.dirname(file), specifier) : undefined
 }

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { settingsFor } from '../integration/clients/programs.ts'
 import { askApiserver, startApiserver } from '../integration/support/kube-apiserver.ts'
 import { expectDone } from '../integration/support/run-events.ts'

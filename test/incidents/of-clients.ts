@@ -1,8 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import pLimit from 'p-limit'
-import { watchRequest } from '../../src/etcd/kv/messages.ts'
-import { prefixRange } from '../../src/etcd/kv/model.ts'
-import type { Field } from '../../src/etcd/kv/protobuf.ts'
+
+import { watchRequest } from '#etcd/kv/messages.ts'
+import { prefixRange } from '#etcd/kv/model.ts'
+import type { Field } from '#etcd/kv/protobuf.ts'
 import { deleteKeys } from '../integration/keys/client.ts'
 import { hostOutput } from '../lab/lab.ts'
 import type { Incident } from './incident.ts'

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { cutPort, healPorts, pauseHost, unpauseHost } from '../lab/faults.ts'
 import { hostOutput } from '../lab/lab.ts'
 import type { Incident } from './incident.ts'

@@ -1,6 +1,6 @@
-import { allBytesOf, bigintOf, bytesOf, decode, encode, numberOf } from './protobuf.ts'
 import { grpcConnection } from './grpc.ts'
 import type { Tls } from './grpc.ts'
+import { allBytesOf, bigintOf, bytesOf, decode, encode, numberOf } from './protobuf.ts'
 
 export interface Header {
   clusterId: string

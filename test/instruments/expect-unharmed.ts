@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { reportLine } from './report.ts'
 import type { Report } from './report.ts'
 

@@ -1,7 +1,8 @@
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from 'node:tls'
-import { readCertificate, type Certificate } from '../../src/pki/certificate.ts'
+
+import { readCertificate, type Certificate } from '#pki/certificate.ts'
 import type { Tls } from './grpc.ts'
 
 export interface Handshakes {

@@ -1,4 +1,4 @@
-import type { RunEvent } from '../../src/engine/events.ts'
+import type { RunEvent } from '#engine/events.ts'
 
 /** The kill switch counts these events, but not progress messages and the like. */
 const killEvents = [

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import type { EtcdApi } from './etcd-api.ts'
 import { seqOf } from './history.ts'
 import type { Contents } from './judge.ts'

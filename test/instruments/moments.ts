@@ -1,4 +1,4 @@
-import type { RunEvent } from '../../src/engine/events.ts'
+import type { RunEvent } from '#engine/events.ts'
 
 /** The moments of an operation at which earlier runs were killed. */
 export interface Hit {

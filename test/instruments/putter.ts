@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { valueOf } from './history.ts'
 import { oneOf } from './keys.ts'
 import { ask, attemptTimeoutMs } from './recording.ts'

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import type { CallError } from './grpc.ts'
 import { seqOf } from './history.ts'
 import { chainKeys, oneOf, registerKeys } from './keys.ts'

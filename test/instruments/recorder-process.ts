@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { setPriority } from 'node:os'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { acknowledged } from './judge.ts'
 import { examine } from './members.ts'
 import type { Members } from './members.ts'

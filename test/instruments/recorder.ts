@@ -1,6 +1,7 @@
 import { fork } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { fileURLToPath } from 'node:url'
+
 import type { Clients } from './recording.ts'
 import type { Report } from './report.ts'
 import { testSeed } from './seeded.ts'

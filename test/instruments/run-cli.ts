@@ -1,6 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import type { OperationStep, RunEvent } from '../../src/engine/events.ts'
+
+import type { OperationStep, RunEvent } from '#engine/events.ts'
 import { checkSuggestions } from './check-suggestions.ts'
 import { eventOnLine } from './kill-events.ts'
 import type { Hit } from './moments.ts'

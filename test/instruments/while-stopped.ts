@@ -1,7 +1,8 @@
 import type { ChildProcessWithoutNullStreams } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { RunEvent } from '../../src/engine/events.ts'
+
+import type { RunEvent } from '#engine/events.ts'
 import { nthEvent } from './kill-events.ts'
 
 export type Act = (event: RunEvent) => Promise<void>

@@ -1,8 +1,8 @@
-import { newRecording, targetsOf, attemptTimeoutMs } from './recording.ts'
-import type { Clients, Recording } from './recording.ts'
 import { registerKeys } from './keys.ts'
 import { keepPutting } from './putter.ts'
 import { keepReading } from './reader.ts'
+import { newRecording, targetsOf, attemptTimeoutMs } from './recording.ts'
+import type { Clients, Recording } from './recording.ts'
 import { keepWriting } from './writer.ts'
 
 export interface WorkloadOptions extends Clients {

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { CallError } from './grpc.ts'
 import { seqOf, valueOf } from './history.ts'
 import { chainKeys, onceKey, oneOf } from './keys.ts'

@@ -9,21 +9,23 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { program } from '../../src/cli/program.ts'
-import { callable } from '../../src/cli/unknown-command.ts'
+
+import { program } from '#cli/program.ts'
+import { callable } from '#cli/unknown-command.ts'
+import { wholeName } from '#session/command-options.ts'
 import { runEtcdDeploy, type RunOptions } from '../instruments/run-cli.ts'
 import { otherAddress, setAddresses } from '../lab/addresses.ts'
 import { hostOutput, labHost, labReset, onHost, stateFiles, type NodeName } from '../lab/lab.ts'
 import { mustRun } from '../lab/process.ts'
+import { companyCa } from '../unit/pki/signer/company-ca.ts'
+import { signByHand } from './signer/sign-by-hand.ts'
 import { importNextCa } from './support/import-next-ca.ts'
 import { hideHosts, nodesInFile, untilLeaderless } from './support/lost-hosts.ts'
 import { versionOn } from './support/releases.ts'
 import { differing, servedSerials } from './support/served-certificates.ts'
 import { newSite, tarballOf, type Site } from './support/site.ts'
-import { wholeName } from '../../src/session/command-options.ts'
-import { companyCa } from '../unit/pki/signer/company-ca.ts'
-import { signByHand } from './signer/sign-by-hand.ts'
 
 // The life of one cluster, in which each command is used once. The directories beside this file test each of them in depth.
 const hosts: NodeName[] = ['node1', 'node2', 'node3']

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { debianMirror, debianMissing, debianProxy } from './debian.ts'
 import { folders } from './folders.ts'
 import { LabError, mustRun, run } from './process.ts'

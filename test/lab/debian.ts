@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs'
+
 import { run } from './process.ts'
 
 const publicMirror = 'http://deb.debian.org/debian'

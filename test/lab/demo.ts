@@ -3,15 +3,16 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline/promises'
 import { parseArgs } from 'node:util'
+
 import { engineNeeds } from './engine.ts'
 import { cache } from './folders.ts'
 import { lab } from './hosts.ts'
 import { labDown, labReset, labUp, stateFiles } from './lab.ts'
 import { enginePid, engineWasKilled } from './own-engine.ts'
+import { printError } from './print-error.ts'
 import { LabError } from './process.ts'
 import { newestRelease } from './releases/prepare.ts'
 import { releasePort, startReleaseServer } from './releases/server.ts'
-import { printError } from './print-error.ts'
 
 const usage = `npm run demo [-- --yes]     create an etcd cluster with TLS on three containers
 npm run demo -- --down     delete the containers and the cluster`

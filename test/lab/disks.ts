@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { debianMissing } from './debian.ts'
 import { folders } from './folders.ts'
 import { LabError, mustRun, run } from './process.ts'

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+
 import { lab } from './hosts.ts'
 import { LabError, mustRun, run, type Ran } from './process.ts'
 import { currentSuite, suites, type Suite } from './suites.ts'

@@ -2,6 +2,7 @@ import type { ChildProcess } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { debianMissing } from './debian.ts'
 import { composeProgram, engineAnswers } from './docker.ts'
 import { engineLog, enginePid, startEngine } from './own-engine.ts'

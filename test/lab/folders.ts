@@ -1,5 +1,6 @@
 import { homedir } from 'node:os'
 import { join } from 'node:path'
+
 import { lab } from './hosts.ts'
 
 const cacheRoot = process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache')

@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { createDisk, existingDisks, filesOf, syncDisk } from './disks.ts'
 import { folders } from './folders.ts'
 import type { HostName } from './hosts.ts'

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { cpSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { baseImage, packages } from './base-image.ts'
 import { folders } from './folders.ts'
 import { mustRun, run } from './process.ts'

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { cgroupFiles, compose, containers, docker, engineAnswers } from './docker.ts'
+
 import { existingDisks, removeDisk } from './disks.ts'
+import { cgroupFiles, compose, containers, docker, engineAnswers } from './docker.ts'
 import { ensureEngine } from './engine.ts'
 import { createHostDisks, disksOf } from './host-disks.ts'
 import { allHosts, lab, labHost, nodes, type HostName } from './hosts.ts'

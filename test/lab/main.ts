@@ -1,12 +1,13 @@
 import { spawnSync } from 'node:child_process'
 import { parseArgs } from 'node:util'
+
 import { folders } from './folders.ts'
 import { isHostName, labDown, labHost, labReset, labStatus, labUp, labWipe, nodes } from './lab.ts'
+import { printError } from './print-error.ts'
 import { LabError } from './process.ts'
 import { prepareReleases } from './releases/prepare.ts'
 import { releasePort, startReleaseServer } from './releases/server.ts'
 import { sshCommand } from './ssh.ts'
-import { printError } from './print-error.ts'
 import { currentSuite, defaultSuite, isSuite, suites } from './suites.ts'
 
 const suiteNames = Object.keys(suites).join(', ')

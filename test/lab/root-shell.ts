@@ -1,7 +1,8 @@
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { quote } from '../../src/base/quote.ts'
+
+import { quote } from '#base/quote.ts'
 import { environment, type Ran } from './process.ts'
 
 /** A shell of root in a container, which runs one command after the other, each in a new `sh`. */

@@ -11,9 +11,10 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
+
+import { ed25519Pair } from '../instruments/ed25519-pair.ts'
 import { folders } from './folders.ts'
 import { allHosts, labHost, labNumber } from './hosts.ts'
-import { ed25519Pair } from '../instruments/ed25519-pair.ts'
 
 /** inventory.example.ts uses these files of the first lab through the link `test/lab/.state`. */
 export const stateFiles = {

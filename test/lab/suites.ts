@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { folders } from './folders.ts'
 
 /** The releases of Debian that the hosts can run. systemd 256 boots with cgroup v1 only if it is forced to, and 258 not at all. */

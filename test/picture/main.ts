@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { labHost, labReset, labUp, stateFiles, type NodeName } from '../lab/lab.ts'
 import { newestRelease } from '../lab/releases/prepare.ts'
 import { startReleaseServer } from '../lab/releases/server.ts'

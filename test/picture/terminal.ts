@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { stripVTControlCharacters } from 'node:util'
+
 import { mustRun } from '../lab/process.ts'
 
 /** A hidden terminal with a shell. */

@@ -1,5 +1,5 @@
-import type { Problem } from '../../src/engine/problem.ts'
-import type { DeployError } from '../../src/base/errors.ts'
+import type { DeployError } from '#base/errors.ts'
+import type { Problem } from '#engine/problem.ts'
 
 export function errorsOf(problems: readonly Problem[]): DeployError[] {
   return problems.map(({ error }) => error)

@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { ownEtcdctl, untilLeaderless } from '../../../test/integration/support/lost-hosts.ts'
 import type { Site } from '../../../test/integration/support/site.ts'
 import { hostOutput, labHost, onHost, pauseHost, type NodeName } from '../../../test/lab/lab.ts'

@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+
 import { programNow } from '../../../test/gate/where-run.ts'
 import { newSite } from '../../../test/integration/support/site.ts'
 import { cache } from '../../../test/lab/folders.ts'

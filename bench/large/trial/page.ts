@@ -1,4 +1,5 @@
 import { availableParallelism, totalmem } from 'node:os'
+
 import { markdownTable } from '../../markdown-table.ts'
 import type { Step } from './step.ts'
 

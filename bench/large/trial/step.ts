@@ -4,6 +4,7 @@ import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import { loadavg } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+
 import { program } from '../../../test/instruments/run-cli.ts'
 import type { Site } from '../../../test/integration/support/site.ts'
 import { median } from '../../median.ts'

@@ -1,4 +1,4 @@
-import type { Cluster } from '../../inventory/model.ts'
+import type { Cluster } from '#inventory/model.ts'
 import { layoutOf } from '../layout.ts'
 
 /** The files with which a host logs in as etcd's user root. Only root can read them. */

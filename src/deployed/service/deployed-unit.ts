@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 
-import type { HostCluster, Node } from '../../inventory/model.ts'
+import type { HostCluster, Node } from '#inventory/model.ts'
 
 /**
  * Returns the value of DEPLOYED_UNIT, a variable in the environment of each member. It identifies the settings of the

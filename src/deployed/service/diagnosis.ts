@@ -1,6 +1,6 @@
 import { dirname } from 'node:path/posix'
 
-import { suggest } from '../../base/suggest.ts'
+import { suggest } from '#base/suggest.ts'
 import { missingDataMessage } from './unit.ts'
 
 export interface Diagnosis {

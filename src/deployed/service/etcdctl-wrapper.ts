@@ -1,10 +1,10 @@
-import type { Cluster, Node } from '../../inventory/model.ts'
+import { minorSeries } from '#etcd/releases/versions.ts'
+import { proxyVariables } from '#etcd/settings/proxies.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { outsideClientUrls, localClientUrl, placeText } from '#inventory/network/urls.ts'
 import { layoutOf } from '../layout.ts'
-import { proxyVariables } from '../../etcd/settings/proxies.ts'
-import { managedHeader } from './unit.ts'
-import { outsideClientUrls, localClientUrl, placeText } from '../../inventory/network/urls.ts'
-import { minorSeries } from '../../etcd/releases/versions.ts'
 import { loginLayoutOf, needsPassword } from '../login/layout.ts'
+import { managedHeader } from './unit.ts'
 
 /**
  * Returns the script `etcdctl` for users on the host. It adds endpoints and the admin's certificate, unless the user

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path/posix'
 
-import type { HostCluster, Node } from '../../inventory/model.ts'
+import type { HostCluster, Node } from '#inventory/model.ts'
 
 const hidden = {
   ProtectHome: ['/root', '/home', '/run/user'],

@@ -1,6 +1,6 @@
 import { basename } from 'node:path/posix'
 
-import type { Cluster } from '../../inventory/model.ts'
+import type { Cluster } from '#inventory/model.ts'
 import { layoutOf } from '../layout.ts'
 
 /** Returns the command to run etcdctl on a host. A second service on the same host has its own etcdctl. */

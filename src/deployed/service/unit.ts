@@ -1,7 +1,7 @@
-import type { Cluster, HostCluster, Node } from '../../inventory/model.ts'
+import { proxyVariables } from '#etcd/settings/proxies.ts'
+import type { Cluster, HostCluster, Node } from '#inventory/model.ts'
+import { listenersOf } from '#inventory/network/listeners.ts'
 import { layoutOf, walDirOf } from '../layout.ts'
-import { listenersOf } from '../../inventory/network/listeners.ts'
-import { proxyVariables } from '../../etcd/settings/proxies.ts'
 import { logLines } from './sandbox.ts'
 
 /** First line of every file that etcd-deploy manages. Other files on a host are recognised because they lack it. */

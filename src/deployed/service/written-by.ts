@@ -1,4 +1,4 @@
-import { ownVersion } from '../../base/own-version.ts'
+import { ownVersion } from '#base/own-version.ts'
 
 /** The etcd-deploy that wrote a file. Two builds can share a version, so the revision decides which is newer. */
 export interface Writer {

@@ -1,4 +1,4 @@
-import type { Secret } from '../../base/secret.ts'
+import type { Secret } from '#base/secret.ts'
 import { failedWith, KvError, reasonOf } from './errors.ts'
 import type { Call, Grpc } from './grpc.ts'
 import { rangeAnswer, rangeRequest, txnAnswer, txnRequest, watchAnswer, watchRequest } from './messages.ts'

@@ -1,5 +1,5 @@
-import { DeployError } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
+import { DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
 
 /** After `unavailable` and `disconnected`, a write may have been applied or not. */
 export type KvReason =

@@ -1,4 +1,4 @@
-import { suggest } from '../../base/suggest.ts'
+import { suggest } from '#base/suggest.ts'
 import { atLeast, isUnknown, minorSeries, sameSeries } from './versions.ts'
 
 /** Returns why etcd does not support this change, if so. `snapshot` is a file that the lower release has saved. */

@@ -1,4 +1,4 @@
-import { usageError } from '../../base/errors.ts'
+import { usageError } from '#base/errors.ts'
 
 /** Returns etcd's environment variable for a flag: `data-dir` → `ETCD_DATA_DIR`. */
 export function envName(flag: string): string {

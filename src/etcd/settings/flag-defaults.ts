@@ -1,5 +1,5 @@
-import { flags, hasFlag, type Flag, type FlagName } from './flags.ts'
 import { atLeast } from '../releases/versions.ts'
+import { flags, hasFlag, type Flag, type FlagName } from './flags.ts'
 
 /** Returns a flag's default in etcd's own form, or undefined if the default is empty or the release lacks the flag. */
 export function defaultOf(name: string, version: string): string | undefined {

@@ -1,8 +1,8 @@
-import { nearest } from '../../base/nearest.ts'
+import { nearest } from '#base/nearest.ts'
+import { atLeast } from '../releases/versions.ts'
 import { cipherSuitesOf } from './cipher-suites.ts'
 import { type Flag, flags, hasFlag } from './flags.ts'
 import type { Problem } from './settings.ts'
-import { atLeast } from '../releases/versions.ts'
 
 type Values = Readonly<Record<string, string>>
 type Rule = (values: Values, version: string) => Problem | undefined

@@ -1,8 +1,8 @@
-import { nearest } from '../../base/nearest.ts'
-import { featureGates, isSince, type Flag } from './flags.ts'
-import { fitsEnvFile } from './env-line.ts'
-import { byteCount, durationMs } from './units.ts'
+import { nearest } from '#base/nearest.ts'
 import { atLeast } from '../releases/versions.ts'
+import { fitsEnvFile } from './env-line.ts'
+import { featureGates, isSince, type Flag } from './flags.ts'
+import { byteCount, durationMs } from './units.ts'
 
 /** A value in etcd's own form, or why it is invalid. */
 export type ReadValue = { value: string } | { message: string; next?: string }

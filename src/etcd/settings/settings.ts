@@ -1,10 +1,10 @@
-import { nearest } from '../../base/nearest.ts'
-import { type FeatureGate, type Flag, type FlagName, flags, hasFlag } from './flags.ts'
+import { nearest } from '#base/nearest.ts'
 import { insteadOfUrls } from '../one-port.ts'
+import { compareVersions, minorSeries } from '../releases/versions.ts'
+import { type FeatureGate, type Flag, type FlagName, flags, hasFlag } from './flags.ts'
 import { checkTogether } from './setting-rules.ts'
 import { readValue } from './setting-values.ts'
 import type { Bytes, Duration } from './units.ts'
-import { compareVersions, minorSeries } from '../releases/versions.ts'
 
 export { envFileLine, envName } from './env-line.ts'
 

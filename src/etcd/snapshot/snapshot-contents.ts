@@ -1,6 +1,6 @@
-import { Database, type Element } from './bbolt.ts'
 import { BrokenDatabase, type ReadBytes } from './bbolt-bytes.ts'
 import { readMeta } from './bbolt-meta.ts'
+import { Database, type Element } from './bbolt.ts'
 import { Crc32c } from './crc32c.ts'
 import { liveKeys } from './live-keys.ts'
 

@@ -1,8 +1,8 @@
 import { closeSync, existsSync, openSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 
-import { usageError, DeployError, exitCode } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
+import { usageError, DeployError, exitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
 import { BrokenDatabase } from './bbolt-bytes.ts'
 import { bytesOf } from './file-bytes.ts'
 import { packedFormat, packedStartBytes } from './packed-format.ts'

@@ -1,12 +1,12 @@
 import { readFileSync, statSync } from 'node:fs'
 
-import { DeployError, usageError } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import { addressProblem, canonicalAddress } from '../../inventory/network/address.ts'
-import type { Cluster, Endpoints, Node, NodeName } from '../../inventory/model.ts'
-import { addressesOf, endpoints, sameEndpoints, wished, type Move, type Wish } from '../../inventory/move.ts'
-import { nodeNamed } from '../../inventory/find-node.ts'
-import { decodeText } from '../../base/text-file.ts'
+import { DeployError, usageError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { decodeText } from '#base/text-file.ts'
+import { nodeNamed } from '#inventory/find-node.ts'
+import type { Cluster, Endpoints, Node, NodeName } from '#inventory/model.ts'
+import { addressesOf, endpoints, sameEndpoints, wished, type Move, type Wish } from '#inventory/move.ts'
+import { addressProblem, canonicalAddress } from '#inventory/network/address.ts'
 
 export interface AddressArguments {
   node?: string | undefined

@@ -1,13 +1,13 @@
-import { hasMemberData } from '../../observe/data/member-data.ts'
-import { isHealthy } from '../../observe/members.ts'
-import type { ReachedHost } from '../../observe/state.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { HostCluster } from '../../inventory/model.ts'
-import type { EtcdStep } from '../../desired/state.ts'
-import { changeEach, stopped } from '../../steps/host-change.ts'
-import { withGrowth } from '../../steps/with-growth.ts'
-import { shellFile } from '../../base/shell-file.ts'
-import { timeForSize } from '../../base/time-for-size.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { timeForSize } from '#base/time-for-size.ts'
+import type { EtcdStep } from '#desired/state.ts'
+import type { HostCluster } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { hasMemberData } from '#observe/data/member-data.ts'
+import { isHealthy } from '#observe/members.ts'
+import type { ReachedHost } from '#observe/state.ts'
+import { changeEach, stopped } from '#steps/host-change.ts'
+import { withGrowth } from '#steps/with-growth.ts'
 
 /**
  * Stops each member before a recovery without quorum, and copies its data to `name` in its data directory, if the disk

@@ -1,5 +1,5 @@
-import { suggest, words, type Suggestion } from '../../base/suggest.ts'
-import { sameEndpoints, wished, type Move } from '../../inventory/move.ts'
+import { suggest, words, type Suggestion } from '#base/suggest.ts'
+import { sameEndpoints, wished, type Move } from '#inventory/move.ts'
 
 /** Returns the command that restores the old addresses, or instructions if no single command can do that. */
 export function changeBackLine(moves: readonly Move[]): string {

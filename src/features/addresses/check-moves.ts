@@ -1,13 +1,13 @@
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import type { Cluster, Endpoints } from '../../inventory/model.ts'
-import type { Move } from '../../inventory/move.ts'
-import { absentAddresses } from '../../observe/network/missing-addresses.ts'
-import { endpointsOn } from '../../observe/configured-endpoints.ts'
-import { checkHostIsFree } from '../../preflight/foreign-host.ts'
-import { isLoopbackHost } from '../../preflight/addresses/loopback.ts'
-import { memberNameOn } from '../../observe/members.ts'
-import { reached, type ObservedState } from '../../observe/state.ts'
-import { takenPorts } from '../../observe/network/port-conflicts.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, Endpoints } from '#inventory/model.ts'
+import type { Move } from '#inventory/move.ts'
+import { endpointsOn } from '#observe/configured-endpoints.ts'
+import { memberNameOn } from '#observe/members.ts'
+import { absentAddresses } from '#observe/network/missing-addresses.ts'
+import { takenPorts } from '#observe/network/port-conflicts.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
+import { isLoopbackHost } from '#preflight/addresses/loopback.ts'
+import { checkHostIsFree } from '#preflight/foreign-host.ts'
 
 /** Reasons why members cannot move to their new addresses, found before any file is written. */
 export function checkMoves(cluster: Cluster, moves: readonly Move[], observed: ObservedState): Problem[] {

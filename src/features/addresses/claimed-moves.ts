@@ -1,7 +1,7 @@
-import { isLoopback, isWildcard } from '../../inventory/network/urls.ts'
-import { addressesOf, endpoints, placeIn, sameEndpoints, wished, type Move, type Wish } from '../../inventory/move.ts'
-import type { Unconfirmed } from '../../session/operation/claims.ts'
-import type { Session } from '../../session/session.ts'
+import { addressesOf, endpoints, placeIn, sameEndpoints, wished, type Move, type Wish } from '#inventory/move.ts'
+import { isLoopback, isWildcard } from '#inventory/network/urls.ts'
+import type { Unconfirmed } from '#session/operation/claims.ts'
+import type { Session } from '#session/session.ts'
 import { changeArguments } from './change-line.ts'
 
 /**
@@ -16,7 +16,7 @@ export async function unconfirmedMoves(
 ): Promise<Unconfirmed | undefined> {
   // Such a claim would have no argument that the user could repeat.
   if (!cancels && moves.every(({ from, to }) => sameEndpoints(from, to))) return { lacks: ['no member moves'] }
-  const members = (await state.openPki())?.formed?.members ?? []
+  const members = (await state.openPki())?.records.formed?.members ?? []
   // If no arguments can express the moves, the edited inventory takes their place.
   const needsWords = !cancels && changeArguments(moves) !== undefined
   const isConfirmed = ({ node, from, to }: Move): boolean => {

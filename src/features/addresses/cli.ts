@@ -1,8 +1,8 @@
 import { InvalidArgumentError, type Command } from '@commander-js/extra-typings'
 
-import type { ExitCode } from '../../base/errors.ts'
-import { abort, allowDowntime, noSnapshot, useBackup, withHostOptions } from '../../session/command-options.ts'
-import { declareCommand } from '../../session/declare-command.ts'
+import type { ExitCode } from '#base/errors.ts'
+import { abort, allowDowntime, noSnapshot, useBackup, withHostOptions } from '#session/command-options.ts'
+import { declareCommand } from '#session/declare-command.ts'
 
 /** The types of commander take the dots for a list of arguments, but the value is one text. */
 const mapFlag = '--map <old=new,...>' as '--map <text>'

@@ -1,9 +1,9 @@
-import { words } from '../../base/suggest.ts'
-import type { Feature } from '../../session/feature.ts'
+import { words } from '#base/suggest.ts'
+import { claimRules } from '#observe/claim-rules.ts'
+import type { Feature } from '#session/feature.ts'
+import { changeArguments } from './change-line.ts'
 import { addChangeIp } from './cli.ts'
 import { operationName } from './operation-name.ts'
-import { claimRules } from '../../observe/claim-rules.ts'
-import { changeArguments } from './change-line.ts'
 
 export const addresses: Feature = {
   commands: [addChangeIp],

@@ -1,10 +1,10 @@
-import { warningOn, type Problem } from '../../engine/problem.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { placeAfter, type Move } from '../../inventory/move.ts'
+import { warningOn, type Problem } from '#engine/problem.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { placeAfter, type Move } from '#inventory/move.ts'
 
 /** `change-ip` trusts a host's known key at its new address. Later commands do so only if the key can be saved. */
 export async function checkKnownHosts({ nodes }: Pick<Cluster, 'nodes'>, moves: readonly Move[]): Promise<Problem[]> {
-  const { unsavedHostKey } = await import('../../host/connect.ts')
+  const { unsavedHostKey } = await import('#host/connect.ts')
   const problems = moves.map(async (move): Promise<Problem[]> => {
     const ssh = nodes.find(({ name }) => name === move.node)?.ssh
     const unsaved = ssh && (await unsavedHostKey(placeAfter(ssh, move)))

@@ -1,13 +1,13 @@
-import { moving, changingAddresses } from './stages.ts'
-import { refuseForbiddingCa } from '../../desired/ca-limits.ts'
-import { refuseClockBefore, refuseWrongClock } from '../../desired/issue-times.ts'
-import { addressesOf, type Move } from '../../inventory/move.ts'
-import type { ObservedState } from '../../observe/state.ts'
-import { refuseEarly, refuseMismatch } from '../../session/stages/preflight-run.ts'
-import type { Session } from '../../session/session.ts'
-import { suspendableOperations } from '../../engine/operation-traits.ts'
+import { refuseForbiddingCa } from '#desired/ca-limits.ts'
+import { ClusterPki } from '#desired/cluster-pki.ts'
+import { refuseClockBefore, refuseWrongClock } from '#desired/issue-times.ts'
+import { suspendableOperations } from '#engine/operation-traits.ts'
+import { addressesOf, type Move } from '#inventory/move.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { Session } from '#session/session.ts'
+import { refuseEarly, refuseMismatch } from '#session/stages/preflight-run.ts'
 import { operationName } from './operation-name.ts'
-import { ClusterPki } from '../../desired/cluster-pki.ts'
+import { moving, changingAddresses } from './stages.ts'
 
 /** Refuses invalid moves before the inventory is edited. Observes the hosts again, unless `observed` is given. */
 export async function refuseEarlyFor(

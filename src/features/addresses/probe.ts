@@ -1,8 +1,8 @@
-import type { ProbeOutput } from '../../engine/playbook.ts'
-import type { HostCluster } from '../../inventory/model.ts'
+import { shellFile } from '#base/shell-file.ts'
+import type { ProbeOutput } from '#engine/playbook.ts'
+import type { HostCluster } from '#inventory/model.ts'
+import type { ParsedProbe } from '#observe/probe/parsed.ts'
 import { translationNames } from './redirect-rules.ts'
-import { shellFile } from '../../base/shell-file.ts'
-import type { ParsedProbe } from '../../observe/probe/parsed.ts'
 
 declare module '../../observe/state.ts' {
   interface ReachedHost {

@@ -1,9 +1,10 @@
-import type { OperationRecord } from '../../engine/operation.ts'
-import type { Cluster, Endpoints } from '../../inventory/model.ts'
-import { sameEndpoints } from '../../inventory/move.ts'
-import { endpointsOn } from '../../observe/configured-endpoints.ts'
-import { memberList } from '../../observe/members.ts'
-import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import type { Cluster, Endpoints } from '#inventory/model.ts'
+import { sameEndpoints } from '#inventory/move.ts'
+import { endpointsOn } from '#observe/configured-endpoints.ts'
+import { memberList } from '#observe/members.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
+import { movesRecorded, placeDiffers } from '#session/operation/recorded-places.ts'
 import {
   finishLine,
   nothingChanged,
@@ -11,11 +12,10 @@ import {
   withoutMemberList,
   type Progress,
   type RecordedOperation,
-} from '../../session/operation/recorded.ts'
-import { movesRecorded, placeDiffers } from '../../session/operation/recorded-places.ts'
-import { changingAddresses } from './stages.ts'
-import { recoveryProbe } from './probe.ts'
+} from '#session/operation/recorded.ts'
 import { changeBackLine } from './change-line.ts'
+import { recoveryProbe } from './probe.ts'
+import { changingAddresses } from './stages.ts'
 
 /** If the record has a name for copies of the data, the operation also recovers the cluster from a lost quorum. */
 export const recordedAddressChange = {

@@ -1,12 +1,12 @@
 import { isIPv6 } from 'node:net'
 
-import type { Cluster } from '../../inventory/model.ts'
-import { isHealthy } from '../../observe/members.ts'
-import { reachedHosts, type ReachedHost, type ObservedState } from '../../observe/state.ts'
+import { shellFile } from '#base/shell-file.ts'
+import type { EtcdStep } from '#desired/state.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { isHealthy } from '#observe/members.ts'
+import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
+import { changeEach } from '#steps/host-change.ts'
 import { translationNames, translationsFor, type Translation } from './redirect-rules.ts'
-import type { EtcdStep } from '../../desired/state.ts'
-import { changeEach } from '../../steps/host-change.ts'
-import { shellFile } from '../../base/shell-file.ts'
 
 /**
  * Without quorum, etcd accepts no new peer URLs, so the members still connect to each other's old addresses. Each host

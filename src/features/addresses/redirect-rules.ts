@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { isIPv4, isIPv6 } from 'node:net'
 
-import type { Cluster, NodeName } from '../../inventory/model.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
 
 /** Redirects connections from this host to `from` so that they reach `to`. */
 export interface Translation {

@@ -1,10 +1,10 @@
-import { refusedError } from '../../base/errors.ts'
-import { finishCommand, type OperationRecord } from '../../engine/operation.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { endpoints, placeIn, sameEndpoints, wished, type Move, type Wish } from '../../inventory/move.ts'
-import { turnedRound } from './change-line.ts'
+import { refusedError } from '#base/errors.ts'
+import { finishCommand, type OperationRecord } from '#engine/operation.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { endpoints, placeIn, sameEndpoints, wished, type Move, type Wish } from '#inventory/move.ts'
+import { movesRecorded } from '#session/operation/recorded-places.ts'
 import { wishesOf, type AddressArguments } from './arguments.ts'
-import { movesRecorded } from '../../session/operation/recorded-places.ts'
+import { turnedRound } from './change-line.ts'
 
 /** During an unfinished change, the arguments may name old or new addresses, also of members that do not move. */
 export function wishesWhileMoving(options: AddressArguments, cluster: Cluster, moves: readonly Move[]): Wish[] {

@@ -1,12 +1,12 @@
-import { nextWave } from '../../engine/plan.ts'
-import type { Stage, Step } from '../../engine/playbook.ts'
-import { peerUrl } from '../../inventory/network/urls.ts'
-import type { Cluster, Node } from '../../inventory/model.ts'
-import type { Move } from '../../inventory/move.ts'
-import { isHealthy, memberOfNode } from '../../observe/members.ts'
-import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
-import type { DesiredState } from '../../desired/state.ts'
-import type { ClusterChange } from '../../session/stages/cluster-change.ts'
+import type { DesiredState } from '#desired/state.ts'
+import { nextWave } from '#engine/plan.ts'
+import type { Stage, Step } from '#engine/playbook.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import type { Move } from '#inventory/move.ts'
+import { peerUrl } from '#inventory/network/urls.ts'
+import { isHealthy, memberOfNode } from '#observe/members.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { ClusterChange } from '#session/stages/cluster-change.ts'
 
 const targets = [
   'certificates name both',

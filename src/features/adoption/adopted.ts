@@ -1,9 +1,9 @@
-import { unitName, type Starter } from '../../etcd/found-member.ts'
-import { layoutOf } from '../../deployed/layout.ts'
-import { isPlainUrl } from '../../etcd/reported-url.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import type { ReachedHost } from '../../observe/state.ts'
-import { parseJson, values as is } from '../../observe/parse/values.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { unitName, type Starter } from '#etcd/found-member.ts'
+import { isPlainUrl } from '#etcd/reported-url.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { parseJson, values as is } from '#observe/parse/values.ts'
+import type { ReachedHost } from '#observe/state.ts'
 
 /** The record of a conversion, which its host keeps for `adopt --revert`. */
 export interface Adopted {

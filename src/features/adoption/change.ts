@@ -1,8 +1,8 @@
-import type { Cluster, NodeName } from '../../inventory/model.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import { heldData } from '../../observe/foreign/held-data.ts'
-import type { ObservedHost } from '../../observe/state.ts'
-import type { ClusterChange } from '../../session/stages/cluster-change.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { heldData } from '#observe/foreign/held-data.ts'
+import type { ObservedHost } from '#observe/state.ts'
+import type { ClusterChange } from '#session/stages/cluster-change.ts'
 
 /** Converts members that another tool has set up, or returns them to it. */
 export const adopting = { may: 'change', correct: withoutReturned } as const satisfies ClusterChange

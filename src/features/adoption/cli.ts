@@ -1,15 +1,8 @@
 import { InvalidArgumentError, type Command } from '@commander-js/extra-typings'
 
-import type { ExitCode } from '../../base/errors.ts'
-import {
-  abort,
-  allowDowntime,
-  noSnapshot,
-  useBackup,
-  withHostOptions,
-  sharedState,
-} from '../../session/command-options.ts'
-import { declareCommand } from '../../session/declare-command.ts'
+import type { ExitCode } from '#base/errors.ts'
+import { abort, allowDowntime, noSnapshot, useBackup, withHostOptions, sharedState } from '#session/command-options.ts'
+import { declareCommand } from '#session/declare-command.ts'
 
 export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
   const adopt = declareCommand(root, 'adopt', {

@@ -1,6 +1,6 @@
-import { usageError, type ExitCode } from '../../base/errors.ts'
-import { suggestAsIs } from '../../base/suggest.ts'
-import { toExitCode } from '../../session/print-error.ts'
+import { usageError, type ExitCode } from '#base/errors.ts'
+import { suggestAsIs } from '#base/suggest.ts'
+import { toExitCode } from '#session/print-error.ts'
 import type { ConvertOptions } from './conversion/convert.ts'
 import type { InspectOptions } from './inspect.ts'
 

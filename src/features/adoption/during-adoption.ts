@@ -1,12 +1,12 @@
-import { refusedError } from '../../base/errors.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import { searchEtcd } from '../../found/search.ts'
-import type { FoundEtcd } from '../../found/etcd.ts'
-import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import type { PkiStore } from '../../pki/store.ts'
-import type { Session } from '../../session/session.ts'
+import { refusedError } from '#base/errors.ts'
+import type { FoundEtcd } from '#found/etcd.ts'
+import { observeMembers } from '#found/observe-members.ts'
+import { searchEtcd } from '#found/search.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import type { Session } from '#session/session.ts'
 import { importCertificates } from './conversion/import-certificates.ts'
-import { observeMembers } from '../../found/observe-members.ts'
 
 /** The members that are not converted yet. */
 export interface FoundMembers {

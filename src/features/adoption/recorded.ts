@@ -1,6 +1,6 @@
-import { suggest } from '../../base/suggest.ts'
-import type { OperationRecord } from '../../engine/operation.ts'
-import { finishLine, progressOnHosts, type RecordedOperation } from '../../session/operation/recorded.ts'
+import { suggest } from '#base/suggest.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import { finishLine, progressOnHosts, type RecordedOperation } from '#session/operation/recorded.ts'
 import { readAdopted } from './adopted.ts'
 import { adopting } from './change.ts'
 

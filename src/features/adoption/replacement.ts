@@ -1,14 +1,14 @@
-import { refusedError } from '../../base/errors.ts'
-import { suggest, words } from '../../base/suggest.ts'
-import type { Node } from '../../inventory/model.ts'
-import { endpoints, wished } from '../../inventory/move.ts'
-import type { FoundMembers } from './during-adoption.ts'
-import type { CommonOptions } from '../../session/options.ts'
+import { refusedError } from '#base/errors.ts'
+import { suggest, words } from '#base/suggest.ts'
+import type { Node } from '#inventory/model.ts'
+import { endpoints, wished } from '#inventory/move.ts'
+import type { CommonOptions } from '#session/options.ts'
 import { askForConsent, type ConsentOptions } from './differences/consent.ts'
 import { accessOption, compareMembers, futurePki, widerSockets } from './differences/differences.ts'
-import { pairsOf } from './survey/found-members.ts'
+import type { FoundMembers } from './during-adoption.ts'
 import { tlsObstacles } from './obstacles/tls-obstacles.ts'
 import { unknownIssuer } from './obstacles/unkept.ts'
+import { pairsOf } from './survey/found-members.ts'
 
 /**
  * A member that is replaced before the conversion gets its settings from the inventory. These must not admit other

@@ -1,7 +1,7 @@
-import { logsInByCertificate } from '../../deployed/login/layout.ts'
-import { isSince } from '../../etcd/settings/flags.ts'
-import { root } from '../../inventory/auth-names.ts'
-import type { Auth, Cluster } from '../../inventory/model.ts'
+import { logsInByCertificate } from '#deployed/login/layout.ts'
+import { isSince } from '#etcd/settings/flags.ts'
+import { root } from '#inventory/auth-names.ts'
+import type { Auth, Cluster } from '#inventory/model.ts'
 import { coversPrefix, permissionsOf } from './users/permissions.ts'
 
 /** How a client program logs in, according to the inventory. */

@@ -1,4 +1,4 @@
-import type { Feature } from '../../session/feature.ts'
+import type { Feature } from '#session/feature.ts'
 import { addAuth } from './cli.ts'
 
 export const auth: Feature = {

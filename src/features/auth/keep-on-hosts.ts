@@ -1,12 +1,12 @@
-import { combineErrors } from '../../base/errors.ts'
-import type { Secret } from '../../base/secret.ts'
-import { shellFile } from '../../base/shell-file.ts'
-import { bytesContent } from '../../desired/file.ts'
-import { loginLayoutOf } from '../../deployed/login/layout.ts'
-import { hostChange } from '../../steps/host-change.ts'
-import { applyWave } from '../../session/stages/apply.ts'
-import type { Session } from '../../session/session.ts'
-import { keptPassword, passwordFile } from '../../login/passwords.ts'
+import { combineErrors } from '#base/errors.ts'
+import type { Secret } from '#base/secret.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { loginLayoutOf } from '#deployed/login/layout.ts'
+import { bytesContent } from '#desired/file.ts'
+import { keptPassword, passwordFile } from '#login/passwords.ts'
+import type { Session } from '#session/session.ts'
+import { applyWave } from '#session/stages/apply.ts'
+import { hostChange } from '#steps/host-change.ts'
 
 /**
  * Installs a password of root that etcd does not have yet, and will get without a login. The caller holds the locks.

@@ -1,6 +1,6 @@
-import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import type { PkiStore } from '../../pki/store.ts'
-import type { Preparing } from '../../session/inside-etcd.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import type { Preparing } from '#session/inside-etcd.ts'
 import { storedState } from './stored.ts'
 
 /** Records a bootstrap before any member starts, so that an interrupted `up` still enables authentication later. */
@@ -23,5 +23,7 @@ export async function forgetNewCluster(store: PkiStore | undefined): Promise<voi
 
 /** Returns undefined if no cluster is formed. */
 export function clusterToken(store: PkiStore | undefined, observed: ObservedState): string | undefined {
-  return store?.formed?.token ?? reachedHosts(observed).find(([, on]) => on.formed !== undefined)?.[1].formed?.token
+  return (
+    store?.records.formed?.token ?? reachedHosts(observed).find(([, on]) => on.formed !== undefined)?.[1].formed?.token
+  )
 }

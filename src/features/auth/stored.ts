@@ -1,6 +1,6 @@
 import { z } from 'zod'
 
-import { storedFile } from '../../login/stored-file.ts'
+import { storedFile } from '#login/stored-file.ts'
 
 export const storedTokenKey = storedFile(
   'token-key.json',

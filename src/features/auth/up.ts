@@ -1,13 +1,13 @@
-import { combineErrors, DeployError, exitCode } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import type { Wave } from '../../engine/plan.ts'
-import { root } from '../../inventory/auth-names.ts'
-import type { Auth } from '../../inventory/model.ts'
-import type { ObservedState } from '../../observe/state.ts'
-import type { InsideEtcd } from '../../session/inside-etcd.ts'
-import type { ChangeOptions } from '../../session/options.ts'
-import { askForOldPassword, oldRootRefusal } from '../../login/old-password.ts'
-import type { Session } from '../../session/session.ts'
+import { combineErrors, DeployError, exitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Wave } from '#engine/plan.ts'
+import { root } from '#inventory/auth-names.ts'
+import type { Auth } from '#inventory/model.ts'
+import { askForOldPassword, oldRootRefusal } from '#login/old-password.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { InsideEtcd } from '#session/inside-etcd.ts'
+import type { ChangeOptions } from '#session/options.ts'
+import type { Session } from '#session/session.ts'
 import { clusterToken, forgetNewCluster, isNewCluster, noteNewCluster } from './new-cluster.ts'
 import { declaredClients, warnOfLockedOut } from './switch/locked-out.ts'
 import { tokenAdditions } from './tokens/token-key.ts'
@@ -29,7 +29,7 @@ export function usersInUp(auth: Auth): InsideEtcd {
     // A cluster that exists may need a repair, which no missing password must prevent.
     async check(session) {
       const store = await session.state.openPki()
-      if (store?.formed === undefined)
+      if (store?.records.formed === undefined)
         refuseUnusable((await compare(auth, nothingFound, store, askingReader(session))).unusable)
       // The stages may need the password of root already.
       const refusal = await oldRootRefusal(session)

@@ -1,9 +1,9 @@
 import { basename } from 'node:path'
 
-import { DeployError } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import type { Session } from '../../session/session.ts'
-import type { RestoreRequest } from '../past/api.ts'
+import { DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { RestoreRequest } from '#features/past/api.ts'
+import type { Session } from '#session/session.ts'
 import { saveOn } from './now.ts'
 
 /** How a restore has chosen its data. `from` is the name of the backup, or a file that is named after it. */

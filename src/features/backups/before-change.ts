@@ -1,11 +1,11 @@
-import { DeployError, refusedError } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import { isHealthy, isLeader } from '../../observe/members.ts'
-import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import type { Session } from '../../session/session.ts'
-import type { BeforeChange } from '../../session/operation/snapshot-before.ts'
+import { DeployError, refusedError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { readBackups, type BackupJson } from '#features/past/api.ts'
+import { isHealthy, isLeader } from '#observe/members.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { BeforeChange } from '#session/operation/snapshot-before.ts'
+import type { Session } from '#session/session.ts'
 import { saveOn } from './now.ts'
-import { readBackups, type BackupJson } from '../past/api.ts'
 
 /**
  * Makes sure that a host which stays in the cluster has a good backup of the current data. Saves a new backup if there

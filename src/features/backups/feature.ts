@@ -1,7 +1,7 @@
-import type { Feature } from '../../session/feature.ts'
+import type { Feature } from '#session/feature.ts'
 import { addBackup } from './cli.ts'
-import { addSnapshot } from './snapshot/cli.ts'
 import { jobFiles } from './job/files.ts'
+import { addSnapshot } from './snapshot/cli.ts'
 
 export const backups: Feature = {
   commands: [addBackup, addSnapshot],

@@ -1,9 +1,9 @@
-import { refuse } from '../../engine/refuse.ts'
-import { exitCode, type ExitCode } from '../../base/errors.ts'
-import type { CommonOptions } from '../../session/options.ts'
-import { withSession } from '../../session/session.ts'
-import { refuseExisting } from '../../transfer/part-files.ts'
-import { doubtsAbout, fetchBackup, findBackup } from '../past/api.ts'
+import { exitCode, type ExitCode } from '#base/errors.ts'
+import { refuse } from '#engine/refuse.ts'
+import { doubtsAbout, fetchBackup, findBackup } from '#features/past/api.ts'
+import type { CommonOptions } from '#session/options.ts'
+import { withSession } from '#session/session.ts'
+import { refuseExisting } from '#transfer/part-files.ts'
 
 /** Copies a backup from its host into a new local file, and verifies it on the way. */
 export function backupFetch(name: string, file: string | undefined, options: CommonOptions): Promise<ExitCode> {

@@ -1,16 +1,23 @@
-import { exitCode, type ExitCode } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import type { CommonOptions } from '../../session/options.ts'
-import { withSession } from '../../session/session.ts'
-import { colorsOf } from '../../ui/colors.ts'
-import { jsonText } from '../../ui/json.ts'
-import { table } from '../../ui/table.ts'
-import { bytesText } from '../../ui/units.ts'
-import { doubtsAbout, listingOf, listingWarnings, readBackupHosts, spansText, type BackupJson } from '../past/api.ts'
-import { unreachable } from '../../session/connect.ts'
-import { refuse } from '../../engine/refuse.ts'
-import { cleanLine } from '../../ui/text.ts'
-import { readSegments, restorableSpans, type RestorableSpan } from '../journal/api.ts'
+import { exitCode, type ExitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { refuse } from '#engine/refuse.ts'
+import { readSegments, restorableSpans, type RestorableSpan } from '#features/journal/api.ts'
+import {
+  doubtsAbout,
+  listingOf,
+  listingWarnings,
+  readBackupHosts,
+  spansText,
+  type BackupJson,
+} from '#features/past/api.ts'
+import { unreachable } from '#session/connect.ts'
+import type { CommonOptions } from '#session/options.ts'
+import { withSession } from '#session/session.ts'
+import { colorsOf } from '#ui/colors.ts'
+import { jsonText } from '#ui/json.ts'
+import { table } from '#ui/table.ts'
+import { cleanLine } from '#ui/text.ts'
+import { bytesText } from '#ui/units.ts'
 
 /** The output of `backup list --json`. */
 export interface BackupsJson {

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import type { TLSSocket } from 'node:tls'
 
-import { request } from '../../observe/http-request.ts'
+import { request } from '#observe/http-request.ts'
 
 /**
  * The status of `GET /version`. With TLS 1.3, a member rejects our certificate only after the handshake, so only an

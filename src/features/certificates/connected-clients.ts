@@ -1,10 +1,10 @@
-import { shellFile } from '../../base/shell-file.ts'
-import { observe } from '../../engine/observe.ts'
-import type { HostReading, Probe } from '../../engine/playbook.ts'
-import { isLoopback } from '../../inventory/network/urls.ts'
-import { commandTimeout } from '../../inventory/timeouts.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import type { ObserveContext } from '../../observe/hosts.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { observe } from '#engine/observe.ts'
+import type { HostReading, Probe } from '#engine/playbook.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { isLoopback } from '#inventory/network/urls.ts'
+import { commandTimeout } from '#inventory/timeouts.ts'
+import type { ObserveContext } from '#observe/hosts.ts'
 
 /**
  * The addresses of all clients except members, each with the members that it is connected to. Undefined if no host

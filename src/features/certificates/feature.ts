@@ -1,10 +1,10 @@
-import { words } from '../../base/suggest.ts'
-import type { Feature } from '../../session/feature.ts'
+import { words } from '#base/suggest.ts'
+import { claimRules } from '#observe/claim-rules.ts'
+import type { Feature } from '#session/feature.ts'
 import { addCerts } from './certs/cli.ts'
 import { addRotateCerts } from './rotate/cli.ts'
-import { addTls } from './tls-enable/cli.ts'
 import { rotationName } from './rotate/operation-name.ts'
-import { claimRules } from '../../observe/claim-rules.ts'
+import { addTls } from './tls-enable/cli.ts'
 
 export const certificates: Feature = {
   commands: [addCerts, addRotateCerts, addTls],

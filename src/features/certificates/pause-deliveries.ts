@@ -1,8 +1,8 @@
-import { refusedError, usageError } from '../../base/errors.ts'
-import { storedSuggestion, suggest } from '../../base/suggest.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import type { Session } from '../../session/session.ts'
-import { afterRun, excusedMachines, type AfterRunOptions } from '../../session/after-run.ts'
+import { refusedError, usageError } from '#base/errors.ts'
+import { storedSuggestion, suggest } from '#base/suggest.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { afterRun, excusedMachines, type AfterRunOptions } from '#session/after-run.ts'
+import type { Session } from '#session/session.ts'
 
 /** A failed delivery keeps the operation paused, as the next stage locks out every client that lacks its files. */
 export class PauseDeliveries {

@@ -1,5 +1,5 @@
-import { suggest } from '../../base/suggest.ts'
-import { layoutOf } from '../../deployed/layout.ts'
+import { suggest } from '#base/suggest.ts'
+import { layoutOf } from '#deployed/layout.ts'
 import {
   certificatePath,
   certificatesOnDisk,
@@ -7,13 +7,13 @@ import {
   memberCertificates,
   memberUses,
   validity,
-} from '../../observe/member-certificates.ts'
-import { reached } from '../../observe/state.ts'
-import type { Certificate } from '../../pki/certificate.ts'
-import type { StatusFacts, StatusSection, StatusWarning } from '../../session/status-section.ts'
-import type { Colors } from '../../ui/colors.ts'
-import { markedLine } from '../../ui/marked-line.ts'
-import { expiryText } from '../../ui/units.ts'
+} from '#observe/member-certificates.ts'
+import { reached } from '#observe/state.ts'
+import type { Certificate } from '#pki/certificate.ts'
+import type { StatusFacts, StatusSection, StatusWarning } from '#session/status-section.ts'
+import type { Colors } from '#ui/colors.ts'
+import { markedLine } from '#ui/marked-line.ts'
+import { expiryText } from '#ui/units.ts'
 
 export interface CertificateDue {
   host: string

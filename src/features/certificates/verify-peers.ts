@@ -3,14 +3,14 @@ import { checkServerIdentity, type TLSSocket } from 'node:tls'
 
 import pLimit from 'p-limit'
 
-import { DeployError } from '../../base/errors.ts'
-import type { Host } from '../../host/host.ts'
-import type { Node } from '../../inventory/model.ts'
-import type { PkiStore, StoredLeaf } from '../../pki/store.ts'
-import { memberLeafName } from '../../desired/certificate-names.ts'
+import { DeployError } from '#base/errors.ts'
+import { memberLeafName } from '#desired/certificate-names.ts'
+import type { Host } from '#host/host.ts'
+import type { Node } from '#inventory/model.ts'
+import type { ObserveContext } from '#observe/hosts.ts'
+import { shakeHands } from '#observe/network/tls-handshake.ts'
+import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import { askVersion } from './ask-version.ts'
-import { shakeHands } from '../../observe/network/tls-handshake.ts'
-import type { ObserveContext } from '../../observe/hosts.ts'
 
 export interface PeerProof {
   /** The number of successful handshakes. Each pair of members is tested in both directions. */

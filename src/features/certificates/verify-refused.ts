@@ -1,8 +1,8 @@
-import type { Host } from '../../host/host.ts'
-import type { Node } from '../../inventory/model.ts'
-import type { ObserveContext } from '../../observe/hosts.ts'
-import { shakeHands } from '../../observe/network/tls-handshake.ts'
-import type { StoredLeaf } from '../../pki/store.ts'
+import type { Host } from '#host/host.ts'
+import type { Node } from '#inventory/model.ts'
+import type { ObserveContext } from '#observe/hosts.ts'
+import { shakeHands } from '#observe/network/tls-handshake.ts'
+import type { StoredLeaf } from '#pki/store.ts'
 import { askVersion } from './ask-version.ts'
 
 /** A port of a member as its host reaches it, and a certificate that the port must accept. */

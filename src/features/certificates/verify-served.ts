@@ -1,8 +1,8 @@
-import type { PkiStore } from '../../pki/store.ts'
-import { wireCredentials } from '../../desired/peer-port.ts'
-import { memberLeafName } from '../../desired/certificate-names.ts'
-import type { ObserveContext } from '../../observe/hosts.ts'
-import { observeWires } from '../../observe/network/tls-endpoints.ts'
+import { memberLeafName } from '#desired/certificate-names.ts'
+import { wireCredentials } from '#desired/peer-port.ts'
+import type { ObserveContext } from '#observe/hosts.ts'
+import { observeWires } from '#observe/network/tls-endpoints.ts'
+import type { PkiStore } from '#pki/store.ts'
 
 type Use = 'server' | 'peer'
 

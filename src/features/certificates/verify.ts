@@ -1,12 +1,12 @@
-import { suggest } from '../../base/suggest.ts'
+import { DeployError, combineErrors } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { PkiStore } from '#pki/store.ts'
+import type { ChangeOptions } from '#session/options.ts'
+import type { Session } from '#session/session.ts'
+import type { ClusterChange } from '#session/stages/cluster-change.ts'
+import { runStages } from '#session/stages/run-stages.ts'
 import { provePeers, type PeerProof } from './verify-peers.ts'
 import { proveServed, type ServedProof } from './verify-served.ts'
-import { DeployError, combineErrors } from '../../base/errors.ts'
-import type { PkiStore } from '../../pki/store.ts'
-import type { ClusterChange } from '../../session/stages/cluster-change.ts'
-import type { ChangeOptions } from '../../session/options.ts'
-import { runStages } from '../../session/stages/run-stages.ts'
-import type { Session } from '../../session/session.ts'
 
 type Beside = Omit<ClusterChange, 'may'>
 

@@ -1,8 +1,8 @@
 import { Option, type Command } from '@commander-js/extra-typings'
 
-import type { ExitCode } from '../../base/errors.ts'
-import { withFile, withHostOptions } from '../../session/command-options.ts'
-import { declareCommand } from '../../session/declare-command.ts'
+import type { ExitCode } from '#base/errors.ts'
+import { withFile, withHostOptions } from '#session/command-options.ts'
+import { declareCommand } from '#session/declare-command.ts'
 
 export function addCheck(root: Command, end: (code: ExitCode) => void): void {
   const check = declareCommand(root, 'check', {

@@ -1,4 +1,4 @@
-import type { Feature } from '../../session/feature.ts'
+import type { Feature } from '#session/feature.ts'
 import { addCheck } from './cli.ts'
 
 export const check: Feature = {

@@ -1,10 +1,10 @@
-import { hostOf } from '../../engine/observe.ts'
-import { DeployError } from '../../base/errors.ts'
-import { runScript } from '../../engine/run-script.ts'
-import type { Node } from '../../inventory/model.ts'
-import { withHost, type ObservedState } from '../../observe/state.ts'
-import type { Session } from '../../session/session.ts'
-import { shellFile } from '../../base/shell-file.ts'
+import { DeployError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { hostOf } from '#engine/observe.ts'
+import { runScript } from '#engine/run-script.ts'
+import type { Node } from '#inventory/model.ts'
+import { withHost, type ObservedState } from '#observe/state.ts'
+import type { Session } from '#session/session.ts'
 import type { HostCheck } from './model.ts'
 
 export async function readRoundTrips(

@@ -1,7 +1,7 @@
-import type { Colors } from '../../ui/colors.ts'
-import { table } from '../../ui/table.ts'
-import { adviceLines, cleanLine, wrap } from '../../ui/text.ts'
-import { bytesText } from '../../ui/units.ts'
+import type { Colors } from '#ui/colors.ts'
+import { table } from '#ui/table.ts'
+import { adviceLines, cleanLine, wrap } from '#ui/text.ts'
+import { bytesText } from '#ui/units.ts'
 import type { CheckJson, Finding, HostCheck } from './model.ts'
 import { isComplete } from './verdict.ts'
 

@@ -1,10 +1,10 @@
-import { suggest } from '../../base/suggest.ts'
-import { timingOf } from '../../etcd/settings/setting-rules.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { editInventory, type Edited, type InventoryEdit } from '../../inventory/source/edit.ts'
-import { valueOf, whereWritten } from '../../inventory/source/find-value.ts'
-import { syntaxOf } from '../../inventory/source/syntax.ts'
-import { changeInventoryFile, type Editing } from '../../editing/edit.ts'
+import { suggest } from '#base/suggest.ts'
+import { changeInventoryFile, type Editing } from '#editing/edit.ts'
+import { timingOf } from '#etcd/settings/setting-rules.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { editInventory, type Edited, type InventoryEdit } from '#inventory/source/edit.ts'
+import { valueOf, whereWritten } from '#inventory/source/find-value.ts'
+import { syntaxOf } from '#inventory/source/syntax.ts'
 import type { Timing } from './model.ts'
 
 /**

@@ -1,8 +1,8 @@
 import { Option, type Command } from '@commander-js/extra-typings'
 
-import type { ExitCode } from '../../base/errors.ts'
-import { basic, withFile } from '../../session/command-options.ts'
-import { declareCommand } from '../../session/declare-command.ts'
+import type { ExitCode } from '#base/errors.ts'
+import { basic, withFile } from '#session/command-options.ts'
+import { declareCommand } from '#session/declare-command.ts'
 import { programs } from './endpoints/client-settings.ts'
 
 export function addEndpoints(root: Command, end: (code: ExitCode) => void): void {

@@ -1,4 +1,4 @@
-import type { Feature } from '../../session/feature.ts'
+import type { Feature } from '#session/feature.ts'
 import { addEndpoints } from './cli.ts'
 import { hasDeliveries } from './delivery/has-deliveries.ts'
 

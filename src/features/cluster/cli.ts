@@ -1,15 +1,8 @@
 import type { Command } from '@commander-js/extra-typings'
 
-import type { ExitCode } from '../../base/errors.ts'
-import {
-  allowOldPassword,
-  basic,
-  changing,
-  withFile,
-  withHostOptions,
-  sharedState,
-} from '../../session/command-options.ts'
-import { declareCommand } from '../../session/declare-command.ts'
+import type { ExitCode } from '#base/errors.ts'
+import { allowOldPassword, basic, changing, withFile, withHostOptions, sharedState } from '#session/command-options.ts'
+import { declareCommand } from '#session/declare-command.ts'
 
 export function addCluster(root: Command, end: (code: ExitCode) => void): void {
   const init = declareCommand(root, 'init', {

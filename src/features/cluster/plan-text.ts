@@ -1,8 +1,8 @@
-import { withoutNewFiles } from '../../base/diff.ts'
-import type { Colors } from '../../ui/colors.ts'
-import { cleanLine } from '../../ui/text.ts'
-import { diffPrinter } from '../../ui/diff.ts'
-import { countText } from '../../ui/units.ts'
+import { withoutNewFiles } from '#base/diff.ts'
+import type { Colors } from '#ui/colors.ts'
+import { diffPrinter } from '#ui/diff.ts'
+import { cleanLine } from '#ui/text.ts'
+import { countText } from '#ui/units.ts'
 
 type PlannedWave = readonly PlannedChange[]
 

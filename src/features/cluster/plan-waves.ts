@@ -1,12 +1,12 @@
-import { observe } from '../../engine/observe.ts'
-import { allWaves, narrow, type Wave } from '../../engine/plan.ts'
-import type { Stage, Provider } from '../../engine/playbook.ts'
-import { refuse } from '../../engine/refuse.ts'
-import { colorsOf } from '../../ui/colors.ts'
-import { jsonText } from '../../ui/json.ts'
+import { observe } from '#engine/observe.ts'
+import { allWaves, narrow, type Wave } from '#engine/plan.ts'
+import type { Stage, Provider } from '#engine/playbook.ts'
+import { refuse } from '#engine/refuse.ts'
+import type { CommonOptions } from '#session/options.ts'
+import { contextOf, type Session } from '#session/session.ts'
+import { colorsOf } from '#ui/colors.ts'
+import { jsonText } from '#ui/json.ts'
 import { planJson, planText, type PlanJson } from './plan-text.ts'
-import type { CommonOptions } from '../../session/options.ts'
-import { contextOf, type Session } from '../../session/session.ts'
 
 export async function planWaves<W, S, T>(
   session: Session,

@@ -1,7 +1,7 @@
-import { exitCode, type ExitCode } from '../../base/errors.ts'
-import type { ChangeOptions } from '../../session/options.ts'
-import { runStages } from '../../session/stages/run-stages.ts'
-import { withSession } from '../../session/session.ts'
+import { exitCode, type ExitCode } from '#base/errors.ts'
+import type { ChangeOptions } from '#session/options.ts'
+import { withSession } from '#session/session.ts'
+import { runStages } from '#session/stages/run-stages.ts'
 
 export function restart(options: ChangeOptions): Promise<ExitCode> {
   const sinceMs = Date.now()

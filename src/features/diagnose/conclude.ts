@@ -1,4 +1,4 @@
-import { exitCode, type ExitCode } from '../../base/errors.ts'
+import { exitCode, type ExitCode } from '#base/errors.ts'
 import type { Cause, Suspect } from './cause.ts'
 import { causes } from './causes/all.ts'
 import { noCause } from './causes/none.ts'

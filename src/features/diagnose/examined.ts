@@ -1,4 +1,4 @@
-import { timeText } from '../../etcd/moment.ts'
+import { timeText } from '#etcd/moment.ts'
 import type { ExaminedHost } from './model.ts'
 import type { Gap, HostRecord } from './recording.ts'
 

@@ -1,4 +1,4 @@
-import type { Feature } from '../../session/feature.ts'
+import type { Feature } from '#session/feature.ts'
 import { addDiagnose } from './cli.ts'
 
 export const diagnose: Feature = {

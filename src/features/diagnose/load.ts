@@ -1,4 +1,4 @@
-import { isLoopback } from '../../inventory/network/urls.ts'
+import { isLoopback } from '#inventory/network/urls.ts'
 import { rate, type Facts } from './facts.ts'
 import type { AddressJson, LoadJson } from './model.ts'
 import { ranked, ratio, sum } from './numbers.ts'

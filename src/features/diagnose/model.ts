@@ -1,4 +1,4 @@
-import type { Suggesting } from '../../base/suggest.ts'
+import type { Suggesting } from '#base/suggest.ts'
 
 /** The output of `diagnose --json`. Times are RFC 3339, by the clock of the controller. */
 export interface DiagnosisJson {

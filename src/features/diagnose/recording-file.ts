@@ -3,10 +3,10 @@ import { access, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 
-import { writeFiles } from '../../base/durable-files.ts'
-import { DeployError, exitCode, usageError } from '../../base/errors.ts'
-import { decodeText } from '../../base/text-file.ts'
-import { parseJson } from '../../observe/parse/values.ts'
+import { writeFiles } from '#base/durable-files.ts'
+import { DeployError, exitCode, usageError } from '#base/errors.ts'
+import { decodeText } from '#base/text-file.ts'
+import { parseJson } from '#observe/parse/values.ts'
 import { recordingSchema, type Recording } from './recording.ts'
 
 export const contents = [

@@ -1,6 +1,6 @@
 import * as z from 'zod'
 
-import { values as is } from '../../observe/parse/values.ts'
+import { values as is } from '#observe/parse/values.ts'
 
 // All that `diagnose` collects passes these schemas, from hosts and from a file alike. People publish the file, so no
 // field takes free text.

@@ -1,5 +1,5 @@
-import { timeText } from '../../etcd/moment.ts'
-import { countText, durationText } from '../../ui/units.ts'
+import { timeText } from '#etcd/moment.ts'
+import { countText, durationText } from '#ui/units.ts'
 import type { Effects } from './model.ts'
 
 export function msText(ms: number): string {

@@ -1,8 +1,8 @@
-import { suggest } from '../../base/suggest.ts'
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { isHealthy } from '../../observe/members.ts'
-import { reached, type ObservedState } from '../../observe/state.ts'
+import { suggest } from '#base/suggest.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { isHealthy } from '#observe/members.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
 import { hasTurn, phaseOf } from './marks.ts'
 
 /**

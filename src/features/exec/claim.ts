@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 
-import { claimRules } from '../../observe/claim-rules.ts'
+import { claimRules } from '#observe/claim-rules.ts'
 import { argumentsOf } from './rolling-job.ts'
 
 /** Keeps only a checksum of the command, so that no code can run or suggest the words of a host. */

@@ -1,7 +1,7 @@
 import { Option, type Command } from '@commander-js/extra-typings'
 
-import { allowDowntime, withHostOptions, withFile } from '../../session/command-options.ts'
-import { declareCommand } from '../../session/declare-command.ts'
+import { allowDowntime, withHostOptions, withFile } from '#session/command-options.ts'
+import { declareCommand } from '#session/declare-command.ts'
 
 /** `exec` and `logs` print the output of all hosts, line by line. */
 export function addExec(root: Command, end: (code: number) => void): void {

@@ -1,8 +1,8 @@
-import { DeployError, exitCode } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { cleanLine } from '../../ui/text.ts'
-import { withHostOutput, type HostOutputOptions } from '../../session/host-output-session.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { withHostOutput, type HostOutputOptions } from '#session/host-output-session.ts'
+import { cleanLine } from '#ui/text.ts'
 import { runOnHosts } from './run-on-hosts.ts'
 
 export interface ExecOptions extends HostOutputOptions {

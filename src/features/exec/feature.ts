@@ -1,6 +1,6 @@
-import type { Feature } from '../../session/feature.ts'
-import { addExec } from './cli.ts'
+import type { Feature } from '#session/feature.ts'
 import { rollingClaim } from './claim.ts'
+import { addExec } from './cli.ts'
 
 export const exec: Feature = {
   commands: [addExec],

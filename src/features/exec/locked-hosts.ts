@@ -1,9 +1,9 @@
-import type { EtcdChange } from '../../desired/state.ts'
-import { applyWave } from '../../session/stages/apply.ts'
-import { takeLocks, type Locks } from '../../engine/locks.ts'
-import { combineErrors } from '../../base/errors.ts'
-import type { NodeName } from '../../inventory/model.ts'
-import { contextOf, type Session } from '../../session/session.ts'
+import { combineErrors } from '#base/errors.ts'
+import type { EtcdChange } from '#desired/state.ts'
+import { takeLocks, type Locks } from '#engine/locks.ts'
+import type { NodeName } from '#inventory/model.ts'
+import { contextOf, type Session } from '#session/session.ts'
+import { applyWave } from '#session/stages/apply.ts'
 
 /** Locks each host separately. A host loses its lock in a reboot, while the other locks keep other controllers out. */
 export class LockedHosts {

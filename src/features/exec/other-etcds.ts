@@ -1,9 +1,9 @@
-import type { Probe } from '../../engine/playbook.ts'
-import { refusedError } from '../../base/errors.ts'
-import { answerOf, ownProbe } from '../../observe/probe/answers.ts'
-import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import { confirmedOr } from '../../session/confirm.ts'
-import type { Session } from '../../session/session.ts'
+import { refusedError } from '#base/errors.ts'
+import type { Probe } from '#engine/playbook.ts'
+import { answerOf, ownProbe } from '#observe/probe/answers.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { confirmedOr } from '#session/confirm.ts'
+import type { Session } from '#session/session.ts'
 
 export function etcdCountProbe(): Probe {
   return ownProbe({ name: 'etcds', script: { text: 'grep -lsx etcd /proc/[0-9]*/comm | wc -l' } })

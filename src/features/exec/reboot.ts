@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { hostOf } from '../../engine/observe.ts'
-import type { OperationRecord } from '../../engine/operation.ts'
-import { runScript } from '../../engine/run-script.ts'
-import { scriptFailure } from '../../engine/script-failure.ts'
-import { task } from '../../engine/task.ts'
-import { DeployError, exitCode } from '../../base/errors.ts'
-import type { Node } from '../../inventory/model.ts'
-import type { Reconnect, Session } from '../../session/session.ts'
-import { durationText } from '../../ui/units.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
+import { hostOf } from '#engine/observe.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import { runScript } from '#engine/run-script.ts'
+import { scriptFailure } from '#engine/script-failure.ts'
+import { task } from '#engine/task.ts'
+import type { Node } from '#inventory/model.ts'
+import type { Reconnect, Session } from '#session/session.ts'
+import { durationText } from '#ui/units.ts'
 import { markProbe, phaseIn, type Phase } from './marks.ts'
 
 interface Rebooting {

@@ -1,6 +1,6 @@
-import type { Suggestion } from '../../base/suggest.ts'
-import type { OperationRecord } from '../../engine/operation.ts'
-import type { NodeName } from '../../inventory/model.ts'
+import type { Suggestion } from '#base/suggest.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import type { NodeName } from '#inventory/model.ts'
 
 /** The work of `exec --rolling` on each host. The operation record keeps it. */
 export type Job = {

@@ -1,4 +1,4 @@
-import { commandTraits } from '../../engine/command-traits.ts'
+import { commandTraits } from '#engine/command-traits.ts'
 
 /**
  * Returns the command line for the history. etcd-deploy takes no secrets as arguments, but the words of `exec` and URLs

@@ -1,4 +1,4 @@
-import type { Cluster } from '../../inventory/model.ts'
+import type { Cluster } from '#inventory/model.ts'
 
 /** One command that has changed the cluster. */
 export interface HistoryEntry {

@@ -1,9 +1,9 @@
 import { hostname } from 'node:os'
 
-import { exitCode } from '../../base/errors.ts'
-import { administrator } from '../../base/own-user.ts'
-import { ownVersion } from '../../base/own-version.ts'
-import type { Feature, RunRecorder } from '../../session/feature.ts'
+import { exitCode } from '#base/errors.ts'
+import { administrator } from '#base/own-user.ts'
+import { ownVersion } from '#base/own-version.ts'
+import type { Feature, RunRecorder } from '#session/feature.ts'
 import { commandLine } from './command-line.ts'
 import { historyPath, runOf, type HistoryEntry, type HistoryLine } from './entry.ts'
 

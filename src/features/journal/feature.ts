@@ -1,4 +1,4 @@
-import type { Feature } from '../../session/feature.ts'
+import type { Feature } from '#session/feature.ts'
 
 /** The backups install its timer, and the commands of `recovery` and `keys` read it. */
 export const journal: Feature = {

@@ -1,4 +1,4 @@
-import type { KeyEvent } from '../../etcd/kv/model.ts'
+import type { KeyEvent } from '#etcd/kv/model.ts'
 
 /** TTLs in seconds, by the ID of the lease. */
 export type Ttls = ReadonlyMap<bigint, number>

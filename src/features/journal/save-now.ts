@@ -1,10 +1,10 @@
-import { shellFile } from '../../base/shell-file.ts'
-import { hostOf } from '../../engine/observe.ts'
-import { runScript } from '../../engine/run-script.ts'
-import { task } from '../../engine/task.ts'
-import type { Session } from '../../session/session.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { hostOf } from '#engine/observe.ts'
+import { runScript } from '#engine/run-script.ts'
+import { task } from '#engine/task.ts'
+import { turnS } from '#inventory/turns.ts'
+import type { Session } from '#session/session.ts'
 import { asResult, connectedHosts, journalUnit } from './read/on-hosts.ts'
-import { turnS } from '../../inventory/turns.ts'
 
 /**
  * Makes the hosts save the changes since their last run. A failure is only a warning: a full cluster must be compacted

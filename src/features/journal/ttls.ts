@@ -1,9 +1,9 @@
-import { DeployError } from '../../base/errors.ts'
-import type { TimeMark } from '../../etcd/moment.ts'
-import { leasedKeysOf, leaseTtlsOf } from '../../etcd/snapshot/continued-file.ts'
+import { DeployError } from '#base/errors.ts'
+import type { TimeMark } from '#etcd/moment.ts'
+import { leasedKeysOf, leaseTtlsOf } from '#etcd/snapshot/continued-file.ts'
 import { defaultTtlS, prefixesOf, ttlGuesser, type LeaseUses, type Ttls } from './leases.ts'
-import { reachFrom } from './read/spans.ts'
 import type { Journal } from './read/journal.ts'
+import { reachFrom } from './read/spans.ts'
 
 /** A place besides the journal that may know the TTLs of some leases. */
 export interface TtlSource {

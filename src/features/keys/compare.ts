@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 
-import type { KeySpool, SpooledKey } from '../../etcd/kv/spool.ts'
+import type { KeySpool, SpooledKey } from '#etcd/kv/spool.ts'
 
 /** What has happened to a key. */
 export type ChangeKind = 'deleted' | 'changed' | 'created'

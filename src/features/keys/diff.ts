@@ -1,13 +1,5 @@
-import { exitCode, type ExitCode } from '../../base/errors.ts'
-import { task } from '../../engine/task.ts'
-import type { CommonOptions } from '../../session/options.ts'
-import { toExitCode } from '../../session/print-error.ts'
-import { withSession } from '../../session/session.ts'
-import { changeKinds, differences, type ChangeKind } from './compare.ts'
-import { keyText, valueText } from './key-text.ts'
-import { kubernetesObject, labelOf, type KubernetesObject } from './kubernetes/label.ts'
-import { findTarget } from './kubernetes/namespace.ts'
-import { withMember } from './member.ts'
+import { exitCode, type ExitCode } from '#base/errors.ts'
+import { task } from '#engine/task.ts'
 import {
   readPresent,
   sourceText,
@@ -16,7 +8,15 @@ import {
   type Past,
   type Present,
   type SourceJson,
-} from '../past/api.ts'
+} from '#features/past/api.ts'
+import type { CommonOptions } from '#session/options.ts'
+import { toExitCode } from '#session/print-error.ts'
+import { withSession } from '#session/session.ts'
+import { changeKinds, differences, type ChangeKind } from './compare.ts'
+import { keyText, valueText } from './key-text.ts'
+import { kubernetesObject, labelOf, type KubernetesObject } from './kubernetes/label.ts'
+import { findTarget } from './kubernetes/namespace.ts'
+import { withMember } from './member.ts'
 import { keysText, limitOf, selectionOf, targetOf, type SelectionOptions } from './selection.ts'
 
 export interface DiffOptions extends CommonOptions, MomentOptions, SelectionOptions {

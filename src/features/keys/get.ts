@@ -1,14 +1,7 @@
 import { tmpdir } from 'node:os'
 
-import { DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import type { CommonOptions } from '../../session/options.ts'
-import { toExitCode } from '../../session/print-error.ts'
-import { withSession, type Session } from '../../session/session.ts'
-import { whileReading } from '../../snapshots/reading.ts'
-import { keyText, valueText } from './key-text.ts'
-import { kubernetesObject, type KubernetesObject } from './kubernetes/label.ts'
-import { withMember } from './member.ts'
+import { DeployError, exitCode, type ExitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
 import {
   findPast,
   isFile,
@@ -21,7 +14,14 @@ import {
   type Past,
   type SourceJson,
   type Wanted,
-} from '../past/api.ts'
+} from '#features/past/api.ts'
+import type { CommonOptions } from '#session/options.ts'
+import { toExitCode } from '#session/print-error.ts'
+import { withSession, type Session } from '#session/session.ts'
+import { whileReading } from '#snapshots/reading.ts'
+import { keyText, valueText } from './key-text.ts'
+import { kubernetesObject, type KubernetesObject } from './kubernetes/label.ts'
+import { withMember } from './member.ts'
 import { selectionOf, type Selection } from './selection.ts'
 
 /** The output of `keys get --json`. */

@@ -1,9 +1,9 @@
 import { posix } from 'node:path'
 
-import { usageError } from '../../base/errors.ts'
-import { words, type Suggestion } from '../../base/suggest.ts'
-import { prefixRange } from '../../etcd/kv/model.ts'
-import { neededMoment, wantedOf, type Keys, type MomentOptions, type Search, type Wanted } from '../past/api.ts'
+import { usageError } from '#base/errors.ts'
+import { words, type Suggestion } from '#base/suggest.ts'
+import { prefixRange } from '#etcd/kv/model.ts'
+import { neededMoment, wantedOf, type Keys, type MomentOptions, type Search, type Wanted } from '#features/past/api.ts'
 import { keyFromText, keyText } from './key-text.ts'
 import { keyAt, namespaceKeys, rootArguments, usualRoot } from './kubernetes/layout.ts'
 

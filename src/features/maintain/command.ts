@@ -1,22 +1,22 @@
-import { DeployError, DeployErrors, exitCode, refusedError, warningOf, type ExitCode } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import type { PkiStore } from '../../pki/store.ts'
-import { afterRun } from '../../session/after-run.ts'
-import { appliedCluster, describeSame } from '../../session/applied.ts'
-import { liveRun } from '../../session/live-run.ts'
-import type { LocalCluster } from '../../session/load-cluster.ts'
-import type { CommonOptions } from '../../session/options.ts'
-import { withSession, type Session } from '../../session/session.ts'
-import { renewDue } from '../certificates/api.ts'
-import { defragmentUnused } from '../space/api.ts'
-import { currentStatus, type ClusterStatus } from '../status/api.ts'
+import { DeployError, DeployErrors, exitCode, refusedError, warningOf, type ExitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { renewDue } from '#features/certificates/api.ts'
+import { defragmentUnused } from '#features/space/api.ts'
+import { currentStatus, type ClusterStatus } from '#features/status/api.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { afterRun } from '#session/after-run.ts'
+import { appliedCluster, describeSame } from '#session/applied.ts'
+import { liveRun } from '#session/live-run.ts'
+import type { LocalCluster } from '#session/load-cluster.ts'
+import type { CommonOptions } from '#session/options.ts'
+import { withSession, type Session } from '#session/session.ts'
+import { jsonText } from '#ui/json.ts'
 import { dueLines, dueWork, withoutUnapplied, type Due } from './due.ts'
 import { findingsOf, type Facts, type MaintainFinding } from './findings.ts'
 import { intervalText, longestRunS } from './interval.ts'
 import { newestRecord, nextRecord, writeRecord, type LastRun } from './last-run.ts'
 import { proveAccess, proveSigner } from './prove.ts'
-import { jsonText } from '../../ui/json.ts'
 
 export interface MaintainOptions extends CommonOptions {
   dryRun?: true
@@ -161,7 +161,7 @@ function asFindings(failure: Failure): MaintainFinding[] {
 
 async function formedStore({ cluster, state }: Session): Promise<PkiStore> {
   const store = await state.openPkiToSign()
-  if (store?.formed !== undefined) return store
+  if (store?.records.formed !== undefined) return store
   throw refusedError({
     message: `${cluster.pki.dir} knows no running cluster ${cluster.name}, so nothing can be maintained`,
     next: ['if the cluster exists, copy its pki/ to this machine: docs/ci.md', `if not, create it: ${suggest`up`}`],

@@ -1,8 +1,8 @@
-import type { Cluster, NodeName } from '../../inventory/model.ts'
-import type { PkiStore } from '../../pki/store.ts'
-import { dueForRenewal } from '../certificates/api.ts'
-import { canDefragment, checkDefrag, mostlyUnused } from '../space/api.ts'
-import type { CurrentStatus } from '../status/api.ts'
+import { dueForRenewal } from '#features/certificates/api.ts'
+import { canDefragment, checkDefrag, mostlyUnused } from '#features/space/api.ts'
+import type { CurrentStatus } from '#features/status/api.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import type { PkiStore } from '#pki/store.ts'
 
 /** The work of one run. */
 export interface Due {

@@ -1,10 +1,10 @@
-import { suggest } from '../../base/suggest.ts'
-import type { Session } from '../../session/session.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Session } from '#session/session.ts'
 
 /** If this run has formed the cluster, prints when its certificates expire, and the command that prevents it. */
 export async function noteOfRenewal({ cluster, state, emit, changed }: Session): Promise<void> {
   const store = cluster.tls.mode === 'off' || changed.size === 0 ? undefined : await state.openPki()
-  if (store?.formed === undefined || Date.parse(store.formed.formedAt) < performance.timeOrigin) return
+  if (store?.records.formed === undefined || Date.parse(store.records.formed.formedAt) < performance.timeOrigin) return
   const ends = store.issued
     .filter(({ kind }) => kind !== 'client')
     .flatMap(({ name, kind }) => store.leaf(name, kind)?.certificate.notAfter.toISOString() ?? [])

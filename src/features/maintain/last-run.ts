@@ -1,14 +1,14 @@
 import { hostname } from 'node:os'
 
-import { administrator } from '../../base/own-user.ts'
-import { plainWord } from '../../base/plain-word.ts'
-import { runScript } from '../../engine/run-script.ts'
-import { layoutOf } from '../../deployed/layout.ts'
-import type { Script } from '../../host/host.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { parseJson, values as is } from '../../observe/parse/values.ts'
-import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import { contextOf, type Session } from '../../session/session.ts'
+import { administrator } from '#base/own-user.ts'
+import { plainWord } from '#base/plain-word.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { runScript } from '#engine/run-script.ts'
+import type { Script } from '#host/host.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { parseJson, values as is } from '#observe/parse/values.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { contextOf, type Session } from '#session/session.ts'
 import { dayS } from './interval.ts'
 
 export interface LastRun {

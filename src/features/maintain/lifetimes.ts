@@ -1,12 +1,12 @@
-import { usableClients } from '../../desired/revoked-clients.ts'
-import { layoutOf } from '../../deployed/layout.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { certificatesOnDisk } from '../../observe/member-certificates.ts'
-import type { Certificate } from '../../pki/certificate.ts'
-import { newestOf } from '../../pki/client-files.ts'
-import { lifetimeMs } from '../../pki/reissue.ts'
-import type { PkiStore } from '../../pki/store.ts'
-import type { StatusFacts } from '../../session/status-section.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { usableClients } from '#desired/revoked-clients.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { certificatesOnDisk } from '#observe/member-certificates.ts'
+import type { Certificate } from '#pki/certificate.ts'
+import { newestOf } from '#pki/client-files.ts'
+import { lifetimeMs } from '#pki/reissue.ts'
+import type { PkiStore } from '#pki/store.ts'
+import type { StatusFacts } from '#session/status-section.ts'
 
 export interface Lifetime {
   /** `server`, `peer`, `admin`, or `client NAME`. */

@@ -1,9 +1,9 @@
-import { combineErrors, DeployError } from '../../base/errors.ts'
-import type { PkiStore } from '../../pki/store.ts'
-import { refuseUnwritable } from '../../pki/writable.ts'
-import type { Session } from '../../session/session.ts'
-import { allSignedBy } from '../certificates/api.ts'
-import type { CurrentStatus } from '../status/api.ts'
+import { combineErrors, DeployError } from '#base/errors.ts'
+import { allSignedBy } from '#features/certificates/api.ts'
+import type { CurrentStatus } from '#features/status/api.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { refuseUnwritable } from '#pki/writable.ts'
+import type { Session } from '#session/session.ts'
 
 /**
  * Throws unless this run has everything that a renewal needs: logins, passphrases and a writable `pki/`. This shows a

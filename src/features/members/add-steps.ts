@@ -1,27 +1,20 @@
-import { nextWave } from '../../engine/plan.ts'
-import { outsideClientUrls, peerUrl } from '../../inventory/network/urls.ts'
-import { minorSeries } from '../../etcd/releases/versions.ts'
-import type { MemberEntry } from '../../etcd/etcdctl-output.ts'
-import type { Cluster, Node } from '../../inventory/model.ts'
-import { memberAccess } from '../../observe/etcdctl-shell.ts'
-import { memberFailure, memberState } from '../../steps/scripts/startup-failure.ts'
-import { startMember } from '../../steps/scripts/start-and-restart.ts'
-import {
-  isHealthy,
-  mayBeMember,
-  memberArguments,
-  memberList,
-  memberOfNode,
-  withMembers,
-} from '../../observe/members.ts'
-import { reached, reachedHosts, withHost, type ObservedState } from '../../observe/state.ts'
-import type { DesiredState, EtcdChange, EtcdStep, EtcdStage } from '../../desired/state.ts'
-import { hostChange } from '../../steps/host-change.ts'
-import { healthyAfterStart } from '../../steps/start.ts'
-import { withGrowth } from '../../steps/with-growth.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import { neededBytes } from '../../observe/data/stored-database.ts'
-import { shellFile } from '../../base/shell-file.ts'
+import { shellFile } from '#base/shell-file.ts'
+import type { DesiredState, EtcdChange, EtcdStep, EtcdStage } from '#desired/state.ts'
+import { nextWave } from '#engine/plan.ts'
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import { minorSeries } from '#etcd/releases/versions.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { outsideClientUrls, peerUrl } from '#inventory/network/urls.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { neededBytes } from '#observe/data/stored-database.ts'
+import { memberAccess } from '#observe/etcdctl-shell.ts'
+import { isHealthy, mayBeMember, memberArguments, memberList, memberOfNode, withMembers } from '#observe/members.ts'
+import { reached, reachedHosts, withHost, type ObservedState } from '#observe/state.ts'
+import { hostChange } from '#steps/host-change.ts'
+import { startMember } from '#steps/scripts/start-and-restart.ts'
+import { memberFailure, memberState } from '#steps/scripts/startup-failure.ts'
+import { healthyAfterStart } from '#steps/start.ts'
+import { withGrowth } from '#steps/with-growth.ts'
 
 /** A stage of a playbook that names its result. */
 export interface ResultStage<Result> {

@@ -1,11 +1,11 @@
-import { layoutOf } from '../../deployed/layout.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import { hasMemberData } from '../../observe/data/member-data.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { EtcdStep } from '#desired/state.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { hasMemberData } from '#observe/data/member-data.ts'
+import { reached } from '#observe/state.ts'
+import { hostChange, memberFolders, stopped, without } from '#steps/host-change.ts'
 import { entryOf, newMember, knowsMembers } from './add-steps.ts'
-import { reached } from '../../observe/state.ts'
-import type { EtcdStep } from '../../desired/state.ts'
-import { hostChange, memberFolders, stopped, without } from '../../steps/host-change.ts'
-import { shellFile } from '../../base/shell-file.ts'
 
 /**
  * Renames the data of an earlier member on the new member's host, which could not start with it. Once etcd has the new

@@ -1,8 +1,8 @@
 import type { Command } from '@commander-js/extra-typings'
 
-import type { ExitCode } from '../../base/errors.ts'
-import { abort, noSnapshot, useBackup, withHostOptions } from '../../session/command-options.ts'
-import { declareCommand, declareParent } from '../../session/declare-command.ts'
+import type { ExitCode } from '#base/errors.ts'
+import { abort, noSnapshot, useBackup, withHostOptions } from '#session/command-options.ts'
+import { declareCommand, declareParent } from '#session/declare-command.ts'
 
 export function addMember(root: Command, end: (code: ExitCode) => void): void {
   const member = declareParent(root, 'member', {
@@ -50,7 +50,7 @@ export function addMember(root: Command, end: (code: ExitCode) => void): void {
       const { memberReplace } = await import('./replace.ts')
       end(
         await memberReplace(name, options, async (found) =>
-          (await import('../adoption/api.ts')).confirmReplacement(found, name, options),
+          (await import('#features/adoption/api.ts')).confirmReplacement(found, name, options),
         ),
       )
     })

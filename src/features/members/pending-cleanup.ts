@@ -1,29 +1,29 @@
-import { suggest } from '../../base/suggest.ts'
-import type { NodeName } from '../../inventory/model.ts'
-import type { Left } from '../../pki/state.ts'
-import { isMoot, byHand, toBeFeared } from '../../preflight/members/pending-cleanup.ts'
-import type { RemovedMember } from '../../desired/state.ts'
-import { reached, type ObservedState } from '../../observe/state.ts'
-import { setAsideAt } from '../../observe/data/archived-data.ts'
-import type { LocalCluster } from '../../session/load-cluster.ts'
-import type { Session } from '../../session/session.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import { suggest } from '#base/suggest.ts'
+import type { RemovedMember } from '#desired/state.ts'
+import type { NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { setAsideAt } from '#observe/data/archived-data.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
+import type { Left } from '#pki/state.ts'
+import { isMoot, byHand, toBeFeared } from '#preflight/members/pending-cleanup.ts'
+import type { LocalCluster } from '#session/load-cluster.ts'
+import type { Session } from '#session/session.ts'
 
 /** Reads from `pki/` the removed member of this name, if its host still needs a cleanup. */
 export async function pendingCleanup({ cluster, state }: LocalCluster, name: NodeName): Promise<Left | undefined> {
   const store = await state.openPki()
-  return store?.left.find((left) => left.node.name === name && !isMoot(cluster, left))
+  return store?.records.left.find((left) => left.node.name === name && !isMoot(cluster, left))
 }
 
 export async function addPendingCleanup({ state }: Session, { id, node }: RemovedMember): Promise<void> {
   if (node === undefined) return
   const store = await state.openPki()
-  await store?.rememberLeft({ node, memberId: id, since: new Date().toISOString() })
+  await store?.records.rememberLeft({ node, memberId: id, since: new Date().toISOString() })
 }
 
 export async function removePendingCleanup({ state }: Session, name: NodeName): Promise<void> {
   const store = await state.openPki()
-  await store?.forgetLeft(name)
+  await store?.records.forgetLeft(name)
 }
 
 /** Reports where the removed member's data is, or how to clean up an unreachable host. */

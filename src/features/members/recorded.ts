@@ -1,20 +1,20 @@
-import { suggest } from '../../base/suggest.ts'
-import type { OperationRecord } from '../../engine/operation.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { memberList, memberOfNode } from '../../observe/members.ts'
-import type { ObservedState } from '../../observe/state.ts'
-import { leaverRecorded } from './removed-member.ts'
+import { suggest } from '#base/suggest.ts'
+import type { EtcdStage } from '#desired/state.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { memberList, memberOfNode } from '#observe/members.ts'
+import type { ObservedState } from '#observe/state.ts'
+import { movesRecorded, endpointsIn, ownerDiffers, placeDiffers } from '#session/operation/recorded-places.ts'
 import {
   finishLine,
   nothingChanged,
   withoutMemberList,
   type Progress,
   type RecordedOperation,
-} from '../../session/operation/recorded.ts'
-import { movesRecorded, endpointsIn, ownerDiffers, placeDiffers } from '../../session/operation/recorded-places.ts'
-import { knownOperation } from '../../session/operation/registry.ts'
+} from '#session/operation/recorded.ts'
+import { knownOperation } from '#session/operation/registry.ts'
 import { removing } from './removal-checks.ts'
-import type { EtcdStage } from '../../desired/state.ts'
+import { leaverRecorded } from './removed-member.ts'
 
 export const recordedAddition = {
   stages: async ({ args: { node } }) => {

@@ -1,12 +1,12 @@
-import { asWarnings, type Problem } from '../../engine/problem.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { withoutNode } from '../../inventory/without-node.ts'
-import { checkQuorumToRemove } from '../../preflight/quorum/members.ts'
-import { reached, type ObservedState } from '../../observe/state.ts'
-import type { RemovedMember } from '../../desired/state.ts'
+import type { RemovedMember } from '#desired/state.ts'
+import { asWarnings, type Problem } from '#engine/problem.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { withoutNode } from '#inventory/without-node.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
+import { checkQuorumToRemove } from '#preflight/quorum/members.ts'
+import type { ClusterChange } from '#session/stages/cluster-change.ts'
 import { removedHostProblems } from './removed-host.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { ClusterChange } from '../../session/stages/cluster-change.ts'
 
 export function removing(leaves: RemovedMember): ClusterChange {
   // `start` and `restart` do not remove the member, even while its removal is unfinished.

@@ -1,24 +1,24 @@
-import { suggest } from '../../base/suggest.ts'
-import { refuse } from '../../engine/refuse.ts'
-import type { Cluster, NodeName, SshTarget } from '../../inventory/model.ts'
-import { observeHosts } from '../../observe/hosts.ts'
-import { reached } from '../../observe/state.ts'
-import { isSamePlace, type EndedMember } from '../../pki/state.ts'
-import { unreachableProblems } from '../../preflight/unreachable.ts'
-import { endMembers } from '../cluster/api.ts'
-import { forgetHost } from '../../session/forget-ended.ts'
-import type { LocalCluster } from '../../session/load-cluster.ts'
-import type { Session } from '../../session/session.ts'
+import { suggest } from '#base/suggest.ts'
+import { refuse } from '#engine/refuse.ts'
+import { endMembers } from '#features/cluster/api.ts'
+import type { Cluster, NodeName, SshTarget } from '#inventory/model.ts'
+import { observeHosts } from '#observe/hosts.ts'
+import { reached } from '#observe/state.ts'
+import { isSamePlace, type EndedMember } from '#pki/state.ts'
+import { unreachableProblems } from '#preflight/unreachable.ts'
+import { forgetHost } from '#session/forget-ended.ts'
+import type { LocalCluster } from '#session/load-cluster.ts'
+import type { Session } from '#session/session.ts'
 
 /** Finds a member that `recover` has left out. If a new host has its name now, only its address identifies it. */
 export async function goneNamed({ cluster, state }: LocalCluster, word: string): Promise<EndedMember | undefined> {
   const store = await state.openPki()
   const namesakes = [
     ...cluster.nodes,
-    ...(store?.formed?.members ?? []),
-    ...(store?.left ?? []).map(({ node }) => node),
+    ...(store?.records.formed?.members ?? []),
+    ...(store?.records.left ?? []).map(({ node }) => node),
   ].filter(({ name }) => name === word)
-  return store?.ended
+  return store?.records.ended
     .filter(({ gone, guessed }) => gone === true && guessed !== true)
     .findLast(
       (member) =>
@@ -53,7 +53,7 @@ export async function removeGone(whole: Session, word: string): Promise<boolean>
   refuse(session, unreachableProblems(node, observed, { forming: false, also }))
   await endMembers(session, clusterId)
   const store = await session.state.openPki()
-  await store?.forgetEnded((each) => isSamePlace(each, member))
+  await store?.records.forgetEnded((each) => isSamePlace(each, member))
   emit({
     type: 'note',
     message: `${node.name} can no longer serve the old cluster; to use the host again, enter it in the inventory and run ${suggest`member add NODE`}`,

@@ -1,12 +1,12 @@
+import { shellFile } from '#base/shell-file.ts'
+import type { DesiredState, EtcdStep, EtcdStage } from '#desired/state.ts'
+import { nextWave } from '#engine/plan.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { memberAccess } from '#observe/etcdctl-shell.ts'
+import { isRemoved, isHealthy, memberList, nameOf, transfereeFor, withMembers } from '#observe/members.ts'
+import { reachedHosts, reached, type ObservedState } from '#observe/state.ts'
 import { stagesWith } from './add-steps.ts'
-import { memberAccess } from '../../observe/etcdctl-shell.ts'
-import { isRemoved, isHealthy, memberList, nameOf, transfereeFor, withMembers } from '../../observe/members.ts'
-import { reachedHosts, reached, type ObservedState } from '../../observe/state.ts'
-import type { DesiredState, EtcdStep, EtcdStage } from '../../desired/state.ts'
-import { shellFile } from '../../base/shell-file.ts'
-import { nextWave } from '../../engine/plan.ts'
 import { removedHostProblems } from './removed-host.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 
 /**
  * Puts the removal of the old member before the stages of the new one. Those count as reached only after the removal,

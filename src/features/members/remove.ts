@@ -1,42 +1,42 @@
-import { DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import type { OperationRecord } from '../../engine/operation.ts'
-import { refuse } from '../../engine/refuse.ts'
-import type { RemovedMember } from '../../desired/state.ts'
-import type { ReplacedLines } from '../../inventory/source/replaced-lines.ts'
-import { withoutNode } from '../../inventory/without-node.ts'
-import { observeAfterElection } from '../../observe/after-election.ts'
-import { isRemoved, memberList } from '../../observe/members.ts'
-import { reached, type ObservedState } from '../../observe/state.ts'
-import { checkUnfinished } from '../../preflight/unfinished.ts'
-import { isAbout, leaverNamed, leaverRecorded } from './removed-member.ts'
-import { unreachableProblems } from '../../preflight/unreachable.ts'
-import { duringAdoption } from '../adoption/api.ts'
-import { notConfirmed } from '../../session/confirm.ts'
-import { beginOperation, reachedAmid } from '../../session/operation/record.ts'
-import { knownOperation } from '../../session/operation/registry.ts'
-import { refuseEarly } from '../../session/stages/preflight-run.ts'
-import { reportEndpoints } from '../../session/print-cluster.ts'
+import { DeployError, exitCode, type ExitCode } from '#base/errors.ts'
+import { nearest } from '#base/nearest.ts'
+import { suggest } from '#base/suggest.ts'
+import type { RemovedMember } from '#desired/state.ts'
+import { removeFromInventory, returnToInventory } from '#editing/remove-nodes.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import { refuse } from '#engine/refuse.ts'
+import { duringAdoption } from '#features/adoption/api.ts'
+import type { ReplacedLines } from '#inventory/source/replaced-lines.ts'
+import { withoutNode } from '#inventory/without-node.ts'
+import { observeAfterElection } from '#observe/after-election.ts'
+import { isRemoved, memberList } from '#observe/members.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
+import type { Left } from '#pki/state.ts'
+import { checkUnfinished } from '#preflight/unfinished.ts'
+import { unreachableProblems } from '#preflight/unreachable.ts'
+import { notConfirmed } from '#session/confirm.ts'
+import { forgetHost } from '#session/forget-ended.ts'
+import type { LocalCluster } from '#session/load-cluster.ts'
+import { confirmedIf, type Verdict } from '#session/operation/claims.ts'
+import { beginOperation, reachedAmid } from '#session/operation/record.ts'
+import { knownOperation } from '#session/operation/registry.ts'
 import {
   runOperation,
   type EditedInventory,
   type BeforeRun,
   type OperationOptions,
   type Plan,
-} from '../../session/operation/run.ts'
-import { runStages } from '../../session/stages/run-stages.ts'
-import type { LocalCluster } from '../../session/load-cluster.ts'
-import { withSession, type Session } from '../../session/session.ts'
+} from '#session/operation/run.ts'
+import { reportEndpoints } from '#session/print-cluster.ts'
+import { withSession, type Session } from '#session/session.ts'
+import { refuseEarly } from '#session/stages/preflight-run.ts'
+import { runStages } from '#session/stages/run-stages.ts'
+import { amongMembers } from '#session/without-new-nodes.ts'
 import { addPendingCleanup, pendingCleanup, removePendingCleanup, reportCleanup } from './pending-cleanup.ts'
-import { removeFromInventory, returnToInventory } from '../../editing/remove-nodes.ts'
-import { goneNamed, goneTarget, removeGone } from './remove-gone.ts'
-import { amongMembers } from '../../session/without-new-nodes.ts'
-import { nearest } from '../../base/nearest.ts'
-import { forgetHost } from '../../session/forget-ended.ts'
 import { removing } from './removal-checks.ts'
+import { goneNamed, goneTarget, removeGone } from './remove-gone.ts'
+import { isAbout, leaverNamed, leaverRecorded } from './removed-member.ts'
 import { withoutMember } from './without-member.ts'
-import { confirmedIf, type Verdict } from '../../session/operation/claims.ts'
-import type { Left } from '../../pki/state.ts'
 
 const operationName = 'member remove'
 
@@ -90,7 +90,7 @@ async function confirmRemoval(
   { args }: OperationRecord,
   { observed, cleanup, options }: { observed: ObservedState; cleanup: Left | undefined; options: OperationOptions },
 ): Promise<Verdict> {
-  const members = (await state.openPki())?.formed?.members ?? []
+  const members = (await state.openPki())?.records.formed?.members ?? []
   const own = [...cluster.nodes, ...(cleanup === undefined ? [] : [cleanup.node]), ...members]
   const host = own.find(({ name }) => name === args['node'])
   const rebuilt = { args: { ...args, ...(host && { host }) } }

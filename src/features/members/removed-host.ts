@@ -1,8 +1,8 @@
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import type { Cluster, NodeName } from '../../inventory/model.ts'
-import { memberList, memberNameOn } from '../../observe/members.ts'
-import { checkHostIsOurs } from '../../preflight/data/foreign.ts'
-import type { ReachedHost, ObservedState } from '../../observe/state.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { memberList, memberNameOn } from '#observe/members.ts'
+import type { ReachedHost, ObservedState } from '#observe/state.ts'
+import { checkHostIsOurs } from '#preflight/data/foreign.ts'
 
 /** Refuses to clean up a host that now has another purpose, such as another member of this cluster. */
 export function removedHostProblems(

@@ -1,13 +1,13 @@
-import { plainWord } from '../../base/plain-word.ts'
-import type { OperationRecord } from '../../engine/operation.ts'
-import type { MemberEntry } from '../../etcd/etcdctl-output.ts'
-import type { Cluster, Node } from '../../inventory/model.ts'
-import type { Left } from '../../pki/state.ts'
-import { namesakes, nodeIdentityProblems } from '../../observe/identity.ts'
-import { isAt } from '../../observe/match-members.ts'
-import { matchedMembers, memberList, memberOfNode, nameOf } from '../../observe/members.ts'
-import type { ObservedState } from '../../observe/state.ts'
-import type { RemovedMember } from '../../desired/state.ts'
+import { plainWord } from '#base/plain-word.ts'
+import type { RemovedMember } from '#desired/state.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { namesakes, nodeIdentityProblems } from '#observe/identity.ts'
+import { isAt } from '#observe/match-members.ts'
+import { matchedMembers, memberList, memberOfNode, nameOf } from '#observe/members.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { Left } from '#pki/state.ts'
 
 /**
  * Finds the member that the command line names: a node, a member that only etcd lists (by name or ID), or a removed

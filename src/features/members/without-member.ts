@@ -1,7 +1,7 @@
-import type { OperationRecord } from '../../engine/operation.ts'
-import { traitsOf } from '../../engine/operation-traits.ts'
-import type { NodeName } from '../../inventory/model.ts'
-import type { Move } from '../../inventory/move.ts'
+import { traitsOf } from '#engine/operation-traits.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import type { NodeName } from '#inventory/model.ts'
+import type { Move } from '#inventory/move.ts'
 
 /**
  * What remains of an unfinished operation after the permanent loss of one member's host. The operation is paused while

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 
-import { quorumOf } from '../../etcd/quorum.ts'
-import { quotaOf } from '../../etcd/quota.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { limitsMs } from '../../observe/disk/latency.ts'
+import { quorumOf } from '#etcd/quorum.ts'
+import { quotaOf } from '#etcd/quota.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { limitsMs } from '#observe/disk/latency.ts'
 import { queriesOf } from './queries.ts'
 
 /** Returns Grafana's JSON model. The data source is a variable, so importing or provisioning it needs no edit. */

@@ -1,7 +1,7 @@
-import { suggest } from '../../base/suggest.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { ageText } from '../../ui/units.ts'
-import { allowedLagS } from '../journal/api.ts'
+import { suggest } from '#base/suggest.ts'
+import { allowedLagS } from '#features/journal/api.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { ageText } from '#ui/units.ts'
 import type { Alert } from './alert.ts'
 import { queriesOf } from './queries.ts'
 

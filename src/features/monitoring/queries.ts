@@ -1,4 +1,4 @@
-import type { Cluster } from '../../inventory/model.ts'
+import type { Cluster } from '#inventory/model.ts'
 
 /** The parts of PromQL that rules and dashboard share, for one cluster. */
 export function queriesOf({ name }: Pick<Cluster, 'name'>) {

@@ -1,6 +1,6 @@
-import { placeIn } from '../../etcd/reported-url.ts'
-import { outsideClientUrls, isLoopback, isWildcard, placeText } from '../../inventory/network/urls.ts'
-import type { Cluster, Node } from '../../inventory/model.ts'
+import { placeIn } from '#etcd/reported-url.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { outsideClientUrls, isLoopback, isWildcard, placeText } from '#inventory/network/urls.ts'
 
 export interface Target {
   member: string

@@ -1,14 +1,14 @@
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { DeployError } from '../../base/errors.ts'
-import type { SnapshotToRestore } from '../../etcd/snapshot/snapshot-status.ts'
-import type { Session } from '../../session/session.ts'
+import { DeployError } from '#base/errors.ts'
+import type { SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
+import { journalInFiles, openJournals, saveJournal, type Journal } from '#features/journal/api.ts'
+import type { Session } from '#session/session.ts'
 import type { BackupJson } from './backups/backup-model.ts'
 import { copiedBackups, type Copies } from './backups/copies.ts'
 import { fetchBackup } from './backups/fetch-backup.ts'
 import { readSnapshot } from './read-snapshot.ts'
-import { journalInFiles, openJournals, saveJournal, type Journal } from '../journal/api.ts'
 
 /** Backups and their journal: on the hosts, or in a directory of copies. */
 export interface Archive {

@@ -1,7 +1,7 @@
-import { DeployError } from '../../base/errors.ts'
-import type { Moment } from '../../etcd/moment.ts'
-import type { Session } from '../../session/session.ts'
-import type { Journal } from '../journal/api.ts'
+import { DeployError } from '#base/errors.ts'
+import type { Moment } from '#etcd/moment.ts'
+import type { Journal } from '#features/journal/api.ts'
+import type { Session } from '#session/session.ts'
 import type { Archive } from './archive.ts'
 import type { BackupJson } from './backups/backup-model.ts'
 
@@ -50,7 +50,7 @@ export async function readEras(
   const eras: Era[] = []
   for (const id of ids) {
     const era = await readEra(archive, id)
-    const formed = [store?.formed, ...(store?.closed ?? [])].find((each) => each?.clusterId === id)
+    const formed = [store?.records.formed, ...(store?.records.closed ?? [])].find((each) => each?.clusterId === id)
     const beginMs = Math.min(era.beginMs, Date.parse(formed?.formedAt ?? '') || Date.now())
     const last = id === present?.clusterId ? present.revision : undefined
     eras.push({

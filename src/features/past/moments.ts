@@ -1,15 +1,7 @@
-import { suggest } from '../../base/suggest.ts'
-import {
-  markBefore,
-  markText,
-  timesAround,
-  timesText,
-  timeText,
-  type Moment,
-  type TimeMark,
-} from '../../etcd/moment.ts'
-import type { Session } from '../../session/session.ts'
-import { notAskedText, reachFrom, type Span } from '../journal/api.ts'
+import { suggest } from '#base/suggest.ts'
+import { markBefore, markText, timesAround, timesText, timeText, type Moment, type TimeMark } from '#etcd/moment.ts'
+import { notAskedText, reachFrom, type Span } from '#features/journal/api.ts'
+import type { Session } from '#session/session.ts'
 import { markOfBackup } from './backups/choose-backup.ts'
 import type { Era } from './eras.ts'
 

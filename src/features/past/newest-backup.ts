@@ -1,11 +1,11 @@
-import { suggest } from '../../base/suggest.ts'
-import { refuse } from '../../engine/refuse.ts'
-import { refusedError, usageError } from '../../base/errors.ts'
+import { refusedError, usageError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { refuse } from '#engine/refuse.ts'
+import { unreachable } from '#session/connect.ts'
+import type { Session } from '#session/session.ts'
 import type { Archive } from './archive.ts'
 import type { BackupJson } from './backups/backup-model.ts'
 import { backupRemarks, newestGood } from './backups/choose-backup.ts'
-import { unreachable } from '../../session/connect.ts'
-import type { Session } from '../../session/session.ts'
 
 export interface BackupChoice {
   /** Without a name, the newest backup that is not suspect is chosen. */

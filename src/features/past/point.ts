@@ -1,7 +1,15 @@
-import { refusedError, type DeployError } from '../../base/errors.ts'
-import { timeText, type Moment } from '../../etcd/moment.ts'
-import type { Session } from '../../session/session.ts'
-import { bytesText, countText, secondsText } from '../../ui/units.ts'
+import { refusedError, type DeployError } from '#base/errors.ts'
+import { timeText, type Moment } from '#etcd/moment.ts'
+import {
+  notAskedText,
+  reachFrom,
+  replaySeconds,
+  restorableSpans,
+  timeOfEnd,
+  type Journal,
+} from '#features/journal/api.ts'
+import type { Session } from '#session/session.ts'
+import { bytesText, countText, secondsText } from '#ui/units.ts'
 import type { Archive } from './archive.ts'
 import type { BackupJson } from './backups/backup-model.ts'
 import { markOfBackup } from './backups/choose-backup.ts'
@@ -10,7 +18,6 @@ import { readEra } from './eras.ts'
 import { baseFor, markAt, reportTimeOf } from './moments.ts'
 import { chooseBackup, newestOf, type BackupChoice } from './newest-backup.ts'
 import { isLarge } from './read-snapshot.ts'
-import { notAskedText, reachFrom, replaySeconds, restorableSpans, timeOfEnd, type Journal } from '../journal/api.ts'
 
 /** The data of a cluster at one revision: a backup, and the journal that leads from it to a later revision. */
 export interface Point {

@@ -1,9 +1,9 @@
 import { statSync } from 'node:fs'
 import { basename } from 'node:path'
 
-import { task } from '../../engine/task.ts'
-import { snapshotToRestore, type SnapshotToRestore } from '../../etcd/snapshot/snapshot-status.ts'
-import type { Session } from '../../session/session.ts'
+import { task } from '#engine/task.ts'
+import { snapshotToRestore, type SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
+import type { Session } from '#session/session.ts'
 
 /** Verifies and reads a file on the controller, and shows the progress if that takes long. */
 export function readSnapshot(

@@ -1,8 +1,8 @@
-import { words } from '../../base/suggest.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { claimRules } from '../../observe/claim-rules.ts'
-import type { Values } from '../../observe/parse/values.ts'
+import { words } from '#base/suggest.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { claimRules } from '#observe/claim-rules.ts'
+import type { Values } from '#observe/parse/values.ts'
 import { recoverName } from './operation-names.ts'
 
 const backupName = /^\d{4}-\d\d-\d\dT[\w.:-]{1,200}$/

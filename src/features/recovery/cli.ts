@@ -1,15 +1,8 @@
 import type { Command } from '@commander-js/extra-typings'
 
-import type { ExitCode } from '../../base/errors.ts'
-import {
-  abort,
-  allowOldAuth,
-  noSnapshot,
-  skipHashCheck,
-  useBackup,
-  withHostOptions,
-} from '../../session/command-options.ts'
-import { declareCommand } from '../../session/declare-command.ts'
+import type { ExitCode } from '#base/errors.ts'
+import { abort, allowOldAuth, noSnapshot, skipHashCheck, useBackup, withHostOptions } from '#session/command-options.ts'
+import { declareCommand } from '#session/declare-command.ts'
 
 const at = "the data of this time, from a backup and the journal: 14:02, '2026-03-01 14:02' or '10m ago'"
 const revision = 'the data of this revision, from a backup and the journal'

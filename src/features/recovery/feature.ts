@@ -1,8 +1,8 @@
-import { suggest } from '../../base/suggest.ts'
-import type { Feature } from '../../session/feature.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Feature } from '#session/feature.ts'
+import { restorationClaim } from './claim.ts'
 import { addRecover, addSnapshotRestore } from './cli.ts'
 import { recoverName, replaceName, restoreName } from './operation-names.ts'
-import { restorationClaim } from './claim.ts'
 
 const load = async () => (await import('./restore/recorded.ts')).recordedRestoration
 

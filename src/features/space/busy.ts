@@ -1,11 +1,11 @@
-import { suggest } from '../../base/suggest.ts'
-import type { EtcdChange } from '../../desired/state.ts'
-import type { Probe } from '../../engine/playbook.ts'
-import { exitCode } from '../../base/errors.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { answerOf, withAnswer } from '../../observe/probe/answers.ts'
-import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import { shellFile } from '../../base/shell-file.ts'
+import { exitCode } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { suggest } from '#base/suggest.ts'
+import type { EtcdChange } from '#desired/state.ts'
+import type { Probe } from '#engine/playbook.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { answerOf, withAnswer } from '#observe/probe/answers.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
 
 /** Finds a running backup or defragmentation. */
 export function busyProbe({ service }: Pick<Cluster, 'service'>): Probe {

@@ -1,7 +1,7 @@
 import { Option, type Command } from '@commander-js/extra-typings'
 
-import { allowDowntime, withFile, withHostOptions } from '../../session/command-options.ts'
-import { declareCommand } from '../../session/declare-command.ts'
+import { allowDowntime, withFile, withHostOptions } from '#session/command-options.ts'
+import { declareCommand } from '#session/declare-command.ts'
 
 export function addSpace(root: Command, end: (code: number) => void): void {
   const space = declareCommand(root, 'space', {

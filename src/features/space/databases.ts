@@ -1,9 +1,9 @@
-import { isAtQuota, nearlyFull, notableBytes, quotaOf } from '../../etcd/quota.ts'
-import { atLeast } from '../../etcd/releases/versions.ts'
-import type { NodeName } from '../../inventory/model.ts'
-import { activeAlarms } from '../../observe/active-alarms.ts'
-import { isHealthy, turnOf } from '../../observe/members.ts'
-import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { isAtQuota, nearlyFull, notableBytes, quotaOf } from '#etcd/quota.ts'
+import { atLeast } from '#etcd/releases/versions.ts'
+import type { NodeName } from '#inventory/model.ts'
+import { activeAlarms } from '#observe/active-alarms.ts'
+import { isHealthy, turnOf } from '#observe/members.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 
 /** The database of a running member. */
 export interface Database {

@@ -1,4 +1,4 @@
-import { atLeast, minorSeries } from '../../etcd/releases/versions.ts'
+import { atLeast, minorSeries } from '#etcd/releases/versions.ts'
 import { defragPays, hasMuchFree, type Database } from './databases.ts'
 
 export interface Defrag {

@@ -1,4 +1,4 @@
-import { clockToleranceMs, type BackupJson } from '../past/api.ts'
+import { clockToleranceMs, type BackupJson } from '#features/past/api.ts'
 import type { Database } from './databases.ts'
 
 const dayMs = 86_400_000

@@ -1,11 +1,11 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 
-import { task } from '../../engine/task.ts'
-import { snapshotStatus } from '../../etcd/snapshot/snapshot-status.ts'
-import { fetchBackup, type BackupJson } from '../past/api.ts'
-import type { Session } from '../../session/session.ts'
-import { takeSnapshot } from '../../snapshots/take.ts'
+import { task } from '#engine/task.ts'
+import { snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
+import { fetchBackup, type BackupJson } from '#features/past/api.ts'
+import type { Session } from '#session/session.ts'
+import { takeSnapshot } from '#snapshots/take.ts'
 import type { Database } from './databases.ts'
 import { Prefixes, type PrefixJson } from './prefixes.ts'
 

@@ -1,4 +1,4 @@
-import type { StoredRevision } from '../../etcd/snapshot/snapshot-contents.ts'
+import type { StoredRevision } from '#etcd/snapshot/snapshot-contents.ts'
 
 type Counted = Pick<StoredRevision, 'key' | 'sizeBytes' | 'addedKeys'>
 

@@ -1,12 +1,13 @@
 import { isDeepStrictEqual } from 'node:util'
-import { putFiles, textFile, type DesiredFile } from '../../desired/file.ts'
-import type { DesiredMember, EtcdStep } from '../../desired/state.ts'
-import { envValues } from '../../etcd/settings/env-file.ts'
-import { quotaOf } from '../../etcd/quota.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { reachedHosts, type ReachedHost } from '../../observe/state.ts'
-import { quotaNow } from '../../observe/data/stored-database.ts'
-import { restartStep } from '../../steps/rolling-restart.ts'
+
+import { putFiles, textFile, type DesiredFile } from '#desired/file.ts'
+import type { DesiredMember, EtcdStep } from '#desired/state.ts'
+import { quotaOf } from '#etcd/quota.ts'
+import { envValues } from '#etcd/settings/env-file.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { quotaNow } from '#observe/data/stored-database.ts'
+import { reachedHosts, type ReachedHost } from '#observe/state.ts'
+import { restartStep } from '#steps/rolling-restart.ts'
 
 /** Changes only the quota, so that nothing else that `up` needs or would change can stand in the way of the repair. */
 export const raiseQuota: EtcdStep = restartStep({

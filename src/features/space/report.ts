@@ -1,8 +1,8 @@
-import { suggest } from '../../base/suggest.ts'
-import { retentionAdvice, type Compactor } from '../../observe/data/compactor.ts'
-import { table } from '../../ui/table.ts'
-import { cleanLine } from '../../ui/text.ts'
-import { bytesText } from '../../ui/units.ts'
+import { suggest } from '#base/suggest.ts'
+import { retentionAdvice, type Compactor } from '#observe/data/compactor.ts'
+import { table } from '#ui/table.ts'
+import { cleanLine } from '#ui/text.ts'
+import { bytesText } from '#ui/units.ts'
 import type { KeysJson } from './keys.ts'
 
 /** The output of `space --json`. */

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { applyWave } from '../../session/stages/apply.ts'
-import { observeHosts } from '../../observe/hosts.ts'
-import { isHealthy } from '../../observe/members.ts'
-import { ownProbe } from '../../observe/probe/answers.ts'
-import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import type { Session } from '../../session/session.ts'
-import { withLocks } from '../../session/with-locks.ts'
-import { runs } from '../../steps/stop.ts'
+import { observeHosts } from '#observe/hosts.ts'
+import { isHealthy } from '#observe/members.ts'
+import { ownProbe } from '#observe/probe/answers.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { Session } from '#session/session.ts'
+import { applyWave } from '#session/stages/apply.ts'
+import { withLocks } from '#session/with-locks.ts'
+import { runs } from '#steps/stop.ts'
 import { busyProbe, waitsForBusy } from './busy.ts'
 
 /**

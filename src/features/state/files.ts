@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 
-import type { State } from '../../pki/state.ts'
+import type { State } from '#pki/state.ts'
 
 /** The files of a state: `pki/…` for those in the cluster's directory of `pki/`, and the operation record. */
 export type Files = ReadonlyMap<string, Buffer>

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { dirname, relative, sep } from 'node:path'
 
-import { decodeText } from '../../base/text-file.ts'
-import type { Inventory, SignerOptions } from '../../inventory/define.ts'
-import { importsOf } from '../../inventory/loading/module.ts'
-import type { Cluster } from '../../inventory/model.ts'
+import { decodeText } from '#base/text-file.ts'
+import type { Inventory, SignerOptions } from '#inventory/define.ts'
+import { importsOf } from '#inventory/loading/module.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { bundleOf } from '#pki/certificate.ts'
+import { readIssuingCa } from '#pki/signer/issuing-ca.ts'
 import { digestOf } from './files.ts'
-import { bundleOf } from '../../pki/certificate.ts'
-import { readIssuingCa } from '../../pki/signer/issuing-ca.ts'
 
 /** An inventory as the user has written it. */
 export interface WrittenInventory {

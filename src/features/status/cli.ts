@@ -1,7 +1,7 @@
 import { Option, type Command } from '@commander-js/extra-typings'
 
-import { withHostOptions, withFile } from '../../session/command-options.ts'
-import { declareCommand } from '../../session/declare-command.ts'
+import { withHostOptions, withFile } from '#session/command-options.ts'
+import { declareCommand } from '#session/declare-command.ts'
 
 export function addStatus(root: Command, end: (code: number) => void): void {
   const status = declareCommand(root, 'status', {

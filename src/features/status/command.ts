@@ -1,13 +1,13 @@
-import type { ExitCode } from '../../base/errors.ts'
-import { jsonText } from '../../ui/json.ts'
-import { readStatus } from './read.ts'
-import { statusOf } from './evaluate.ts'
-import { colorsOf } from '../../ui/colors.ts'
-import { statusText } from './text/status-text.ts'
+import type { ExitCode } from '#base/errors.ts'
+import { machineContext } from '#session/machines.ts'
+import { withSession } from '#session/session.ts'
+import { colorsOf } from '#ui/colors.ts'
+import { jsonText } from '#ui/json.ts'
 import { deepened, type StatusOptions } from './deep.ts'
-import { withSession } from '../../session/session.ts'
-import { machineContext } from '../../session/machines.ts'
+import { statusOf } from './evaluate.ts'
+import { readStatus } from './read.ts'
 import { loadSections, readMachines } from './sections.ts'
+import { statusText } from './text/status-text.ts'
 
 export function status(options: StatusOptions): Promise<ExitCode> {
   return withSession({ command: 'status', stdout: 'answer' }, options, async (session) => {

@@ -1,5 +1,5 @@
-import type { ObserveContext } from '../../observe/hosts.ts'
-import type { CommonOptions } from '../../session/options.ts'
+import type { ObserveContext } from '#observe/hosts.ts'
+import type { CommonOptions } from '#session/options.ts'
 import type { StatusReading } from './reading.ts'
 
 export interface StatusOptions extends CommonOptions {
@@ -13,8 +13,8 @@ export async function deepened(
   reading: StatusReading,
 ): Promise<StatusReading> {
   if (deep !== true) return reading
-  const { readHashes } = await import('../../observe/integrity/read-hashes.ts')
-  const { compareHashes } = await import('../../observe/integrity/compare-hashes.ts')
+  const { readHashes } = await import('#observe/integrity/read-hashes.ts')
+  const { compareHashes } = await import('#observe/integrity/compare-hashes.ts')
   const { cluster, observed } = reading
   return { ...reading, integrity: compareHashes(await readHashes({ ...context, cluster }, observed)) }
 }

@@ -1,10 +1,10 @@
-import { DeployError, DeployErrors } from '../../base/errors.ts'
-import { allWaves, stageAt } from '../../engine/plan.ts'
-import type { Stage } from '../../engine/playbook.ts'
-import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import type { DesiredState, EtcdChange, StageTarget } from '../../desired/state.ts'
-import type { EtcdProvider } from '../../session/stages/etcd-provider.ts'
-import type { KnownOperation } from '../../session/operation/recorded.ts'
+import { DeployError, DeployErrors } from '#base/errors.ts'
+import type { DesiredState, EtcdChange, StageTarget } from '#desired/state.ts'
+import { allWaves, stageAt } from '#engine/plan.ts'
+import type { Stage } from '#engine/playbook.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { KnownOperation } from '#session/operation/recorded.ts'
+import type { EtcdProvider } from '#session/stages/etcd-provider.ts'
 
 /** The changes that `up` would make on the reachable hosts. */
 export type ObservedDrift =

@@ -1,9 +1,10 @@
 import { basename } from 'node:path/posix'
-import { DeployError } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
+
+import { DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { isLeaderless } from '#observe/members.ts'
 import type { MemberReading } from './member-reading.ts'
 import type { Health } from './model.ts'
-import { isLeaderless } from '../../observe/members.ts'
 
 export interface Judged {
   health: Health

@@ -1,6 +1,6 @@
-import { suggest } from '../../base/suggest.ts'
-import type { MemberMetrics } from '../../etcd/metrics.ts'
-import type { ObserveContext } from '../../observe/hosts.ts'
+import { suggest } from '#base/suggest.ts'
+import type { MemberMetrics } from '#etcd/metrics.ts'
+import type { ObserveContext } from '#observe/hosts.ts'
 import type { StatusReading } from './reading.ts'
 
 /** Recommends compaction if the history grows. It asks a member only if the metrics suggest so. */
@@ -10,7 +10,7 @@ export async function historyWarnings(
 ): Promise<StatusReading['warnings']> {
   const all = [...wire.values()].flatMap(({ metrics }) => (metrics.kind === 'read' ? [metrics.metrics] : []))
   if (all.length === 0 || !all.every((metrics) => historyGrows(metrics, Date.now()))) return []
-  const { retentionAdvice, observeCompactor } = await import('../../observe/data/compactor.ts')
+  const { retentionAdvice, observeCompactor } = await import('#observe/data/compactor.ts')
   if ((await observeCompactor(context, observed).catch(() => 'unknown')) !== 'none') return []
   const message = 'the history of the keys grows until it fills the quota, as neither etcd nor a client compacts it'
   return [{ host: undefined, message, next: [retentionAdvice(), `to free the space now: ${suggest`space --reclaim`}`] }]

@@ -1,5 +1,5 @@
-import { atLeast } from '../../etcd/releases/versions.ts'
-import { isConnectedTo } from '../../observe/network/peer-connections.ts'
+import { atLeast } from '#etcd/releases/versions.ts'
+import { isConnectedTo } from '#observe/network/peer-connections.ts'
 import type { MemberReading } from './member-reading.ts'
 import type { BrokenLink, MemberStatus } from './model.ts'
 import type { StatusReading } from './reading.ts'

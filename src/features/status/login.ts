@@ -1,7 +1,7 @@
-import { warningOf } from '../../base/errors.ts'
-import { lacksLogin } from '../../observe/login.ts'
-import { reachedHosts } from '../../observe/state.ts'
-import { authProblems } from '../../preflight/etcd-auth.ts'
+import { warningOf } from '#base/errors.ts'
+import { lacksLogin } from '#observe/login.ts'
+import { reachedHosts } from '#observe/state.ts'
+import { authProblems } from '#preflight/etcd-auth.ts'
 import type { StatusReading } from './reading.ts'
 
 /** Members that accept no login are healthy, but cannot be managed. Before an adoption, that is to be expected. */

@@ -1,5 +1,5 @@
+import { unixSeconds, type Metric, type Sample, type StatusSection } from '#session/status-section.ts'
 import type { ClusterStatus } from './model.ts'
-import { unixSeconds, type Metric, type Sample, type StatusSection } from '../../session/status-section.ts'
 
 /** Formats the facts that etcd's metrics lack as Prometheus text. A value that could not be read gets no line. */
 export function metricsText(clusters: readonly ClusterStatus[], sections: readonly StatusSection[]): string {

@@ -1,13 +1,13 @@
-import { exitCode, type ExitCode } from '../../base/errors.ts'
-import type { CommonOptions } from '../../session/options.ts'
-import { withSession } from '../../session/session.ts'
-import type { ClusterAnswer } from './text/clusters-text.ts'
-import { cleanLine } from '../../ui/text.ts'
+import { exitCode, type ExitCode } from '#base/errors.ts'
+import { machineContext } from '#session/machines.ts'
+import type { CommonOptions } from '#session/options.ts'
+import { withSession } from '#session/session.ts'
+import { cleanLine } from '#ui/text.ts'
 import { statusOf } from './evaluate.ts'
 import { metricsText } from './metrics-text.ts'
 import { readStatus } from './read.ts'
-import { machineContext } from '../../session/machines.ts'
 import { loadSections, readMachines } from './sections.ts'
+import type { ClusterAnswer } from './text/clusters-text.ts'
 
 /** Succeeds even for a broken cluster. Otherwise `… > new && mv new etcd.prom` would drop the metrics that matter. */
 export function statusMetrics(options: CommonOptions): Promise<ExitCode> {

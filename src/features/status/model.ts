@@ -1,13 +1,13 @@
-import type { Suggesting } from '../../base/suggest.ts'
-import type { ClientCertificateStatus, DeliveryStatus } from '../clients/api.ts'
-import type { AlarmStatus, ClusterAlarm } from '../../observe/cluster-alarms.ts'
-import type { Integrity } from '../../observe/integrity/compare-hashes.ts'
-import type { CertificateStatus } from '../../observe/member-certificates.ts'
-import type { AuthStatus } from '../auth/api.ts'
-import type { BackupsStatus } from '../backups/api.ts'
-import type { MaintenanceStatus } from '../maintain/api.ts'
-import type { CertificateDue, CertificateRequestStatus } from '../certificates/api.ts'
-import type { JournalStatus } from '../journal/api.ts'
+import type { Suggesting } from '#base/suggest.ts'
+import type { AuthStatus } from '#features/auth/api.ts'
+import type { BackupsStatus } from '#features/backups/api.ts'
+import type { CertificateDue, CertificateRequestStatus } from '#features/certificates/api.ts'
+import type { ClientCertificateStatus, DeliveryStatus } from '#features/clients/api.ts'
+import type { JournalStatus } from '#features/journal/api.ts'
+import type { MaintenanceStatus } from '#features/maintain/api.ts'
+import type { AlarmStatus, ClusterAlarm } from '#observe/cluster-alarms.ts'
+import type { Integrity } from '#observe/integrity/compare-hashes.ts'
+import type { CertificateStatus } from '#observe/member-certificates.ts'
 
 /**
  * The object that `etcd-deploy status --json` prints. `null` always means unknown. New keys may be added at any time.

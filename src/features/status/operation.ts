@@ -1,8 +1,8 @@
-import { traitsOf } from '../../engine/operation-traits.ts'
-import { finishCommand } from '../../engine/operation.ts'
-import { reachedHosts } from '../../observe/state.ts'
-import { abortLine, unfinishedOperation } from '../../preflight/unfinished.ts'
-import { progressOf } from '../../session/operation/registry.ts'
+import { traitsOf } from '#engine/operation-traits.ts'
+import { finishCommand } from '#engine/operation.ts'
+import { reachedHosts } from '#observe/state.ts'
+import { abortLine, unfinishedOperation } from '#preflight/unfinished.ts'
+import { progressOf } from '#session/operation/registry.ts'
 import type { OperationStatus } from './model.ts'
 import type { StatusReading } from './reading.ts'
 

@@ -1,9 +1,9 @@
-import type { OperationRecord } from '../../engine/operation.ts'
-import type { NodeName } from '../../inventory/model.ts'
-import type { ClusterAnswers } from '../../observe/ask-cluster.ts'
-import type { Integrity } from '../../observe/integrity/compare-hashes.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import type { NodeName } from '#inventory/model.ts'
+import type { ClusterAnswers } from '#observe/ask-cluster.ts'
+import type { Integrity } from '#observe/integrity/compare-hashes.ts'
+import type { StatusFacts, StatusWarning } from '#session/status-section.ts'
 import type { ObservedDrift } from './drift.ts'
-import type { StatusFacts, StatusWarning } from '../../session/status-section.ts'
 import type { SectionReadings } from './sections.ts'
 
 export interface StatusReading extends Omit<StatusFacts, 'clusterId'> {

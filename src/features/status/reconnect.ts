@@ -1,6 +1,6 @@
-import { DeployError } from '../../base/errors.ts'
-import type { Connection } from '../../host/host.ts'
-import type { NodeName } from '../../inventory/model.ts'
+import { DeployError } from '#base/errors.ts'
+import type { Connection } from '#host/host.ts'
+import type { NodeName } from '#inventory/model.ts'
 
 /** Keeps a connection to each host. Lost connections are opened again in the background. */
 export interface KeptConnections {

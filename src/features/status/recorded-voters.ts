@@ -1,7 +1,7 @@
-import { isNoMemberYet, isSameMember } from '../../desired/recorded-members.ts'
-import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
-import { isHealthy, memberList } from '../../observe/members.ts'
-import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { isNoMemberYet, isSameMember } from '#desired/recorded-members.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
+import { isHealthy, memberList } from '#observe/members.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
 
 /**
  * Without quorum, etcd lists no members, and the inventory may have the new hosts for `recover` already. Then this

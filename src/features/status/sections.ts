@@ -1,9 +1,9 @@
-import type { ObserveContext } from '../../observe/hosts.ts'
-import type { ObservedState } from '../../observe/state.ts'
-import type { PkiStore } from '../../pki/store.ts'
-import { features } from '../../session/feature.ts'
-import type { MachineContext } from '../../session/machines.ts'
-import type { StatusSection } from '../../session/status-section.ts'
+import type { ObserveContext } from '#observe/hosts.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { features } from '#session/feature.ts'
+import type { MachineContext } from '#session/machines.ts'
+import type { StatusSection } from '#session/status-section.ts'
 
 /** What each section has read. */
 export type SectionReadings = ReadonlyMap<StatusSection, unknown>

@@ -1,6 +1,6 @@
-import { suggest } from '../../base/suggest.ts'
-import { countOf, slowOperations } from '../../observe/disk/latency.ts'
-import type { ObserveContext } from '../../observe/hosts.ts'
+import { suggest } from '#base/suggest.ts'
+import { countOf, slowOperations } from '#observe/disk/latency.ts'
+import type { ObserveContext } from '#observe/hosts.ts'
 import type { StatusReading } from './reading.ts'
 
 /** Warns of members with a slow disk. Only their hosts are read again, for the likely reason. */
@@ -12,8 +12,8 @@ export async function readSlowDisks(
     const disk = metrics.kind === 'read' ? metrics.metrics.disk : undefined
     // The first writes of a member compete with its own start.
     if (disk === undefined || countOf(disk.fsync) < 100 || slowOperations(disk).length === 0) return []
-    const { readHardware } = await import('../../observe/disk/hardware.ts')
-    const { slowDisk } = await import('../../preflight/slow-disk.ts')
+    const { readHardware } = await import('#observe/disk/hardware.ts')
+    const { slowDisk } = await import('#preflight/slow-disk.ts')
     const found = slowDisk(disk, await readHardware(context, host).catch(() => undefined))
     return found === undefined ? [] : [{ host, ...found, next: [...found.next, measureNow()] }]
   })

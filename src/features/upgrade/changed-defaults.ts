@@ -1,7 +1,7 @@
+import { defaultOf, flagIn } from '#etcd/settings/flag-defaults.ts'
+import { flags } from '#etcd/settings/flags.ts'
+import type { Cluster } from '#inventory/model.ts'
 import type { UpgradePath } from './upgrade-path.ts'
-import { defaultOf, flagIn } from '../../etcd/settings/flag-defaults.ts'
-import { flags } from '../../etcd/settings/flags.ts'
-import type { Cluster } from '../../inventory/model.ts'
 
 /** Returns a line for each default that the upgrade changes, unless the new inventory sets it for every node. */
 export function changedDefaults({ nodes }: Cluster, { from, to }: UpgradePath): string[] {

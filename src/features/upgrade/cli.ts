@@ -1,8 +1,8 @@
 import type { Command } from '@commander-js/extra-typings'
 
-import type { ExitCode } from '../../base/errors.ts'
-import { abort, allowDowntime, noSnapshot, useBackup, withHostOptions } from '../../session/command-options.ts'
-import { declareCommand } from '../../session/declare-command.ts'
+import type { ExitCode } from '#base/errors.ts'
+import { abort, allowDowntime, noSnapshot, useBackup, withHostOptions } from '#session/command-options.ts'
+import { declareCommand } from '#session/declare-command.ts'
 
 export function addUpgrade(root: Command, end: (code: ExitCode) => void): void {
   const upgrade = declareCommand(root, 'upgrade', {

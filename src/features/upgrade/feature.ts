@@ -1,7 +1,7 @@
-import { words } from '../../base/suggest.ts'
-import type { Feature } from '../../session/feature.ts'
+import { words } from '#base/suggest.ts'
+import { claimRules } from '#observe/claim-rules.ts'
+import type { Feature } from '#session/feature.ts'
 import { addUpgrade } from './cli.ts'
-import { claimRules } from '../../observe/claim-rules.ts'
 
 export const upgrade: Feature = {
   commands: [addUpgrade],

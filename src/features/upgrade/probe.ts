@@ -1,10 +1,10 @@
-import type { ProbeOutput } from '../../engine/playbook.ts'
-import { layoutOf } from '../../deployed/layout.ts'
-import { reportedVersion } from '../../etcd/releases/reported-version.ts'
-import { minorSeries } from '../../etcd/releases/versions.ts'
-import type { HostCluster } from '../../inventory/model.ts'
-import { shellFile } from '../../base/shell-file.ts'
-import type { ParsedProbe } from '../../observe/probe/parsed.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { ProbeOutput } from '#engine/playbook.ts'
+import { reportedVersion } from '#etcd/releases/reported-version.ts'
+import { minorSeries } from '#etcd/releases/versions.ts'
+import type { HostCluster } from '#inventory/model.ts'
+import type { ParsedProbe } from '#observe/probe/parsed.ts'
 
 declare module '../../observe/state.ts' {
   interface ReachedHost {

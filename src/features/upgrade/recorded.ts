@@ -1,11 +1,11 @@
-import { suggest } from '../../base/suggest.ts'
-import type { OperationRecord } from '../../engine/operation.ts'
-import { releaseOf, wayRecorded } from './upgrade-path.ts'
-import type { Cluster, NodeName } from '../../inventory/model.ts'
-import { reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
-import { finishLine, progressOnHosts, type Progress, type RecordedOperation } from '../../session/operation/recorded.ts'
-import type { ClusterChange } from '../../session/stages/cluster-change.ts'
+import { suggest } from '#base/suggest.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
+import { finishLine, progressOnHosts, type Progress, type RecordedOperation } from '#session/operation/recorded.ts'
+import type { ClusterChange } from '#session/stages/cluster-change.ts'
 import { upgradeProbe } from './probe.ts'
+import { releaseOf, wayRecorded } from './upgrade-path.ts'
 
 export const upgrading: ClusterChange = { mixesReleases: true, probes: [upgradeProbe] }
 

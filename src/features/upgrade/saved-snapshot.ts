@@ -1,9 +1,10 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { snapshotStatus } from '../../etcd/snapshot/snapshot-status.ts'
-import { atLeast, isUnknown, minorSeries, sameSeries } from '../../etcd/releases/versions.ts'
+
+import { atLeast, isUnknown, minorSeries, sameSeries } from '#etcd/releases/versions.ts'
+import { snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
+import type { Session } from '#session/session.ts'
 import type { UpgradePath } from './upgrade-path.ts'
-import type { Session } from '../../session/session.ts'
 
 /** If only a restore can return to a release, finds the newest valid snapshot that was saved of its minor version. */
 export async function savedSnapshot(

@@ -1,13 +1,13 @@
-import { layoutOf } from '../../deployed/layout.ts'
-import type { DesiredFile } from '../../desired/file.ts'
-import type { EtcdStep } from '../../desired/state.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { isHealthy } from '../../observe/members.ts'
-import { pushedVersion } from '../../observe/pushed-binaries.ts'
-import type { ReachedHost } from '../../observe/state.ts'
-import { shellFile } from '../../base/shell-file.ts'
-import { missingOf, nameOf, sumsArguments } from '../../steps/binaries.ts'
-import { changeEach, type HostChange } from '../../steps/host-change.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { DesiredFile } from '#desired/file.ts'
+import type { EtcdStep } from '#desired/state.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { isHealthy } from '#observe/members.ts'
+import { pushedVersion } from '#observe/pushed-binaries.ts'
+import type { ReachedHost } from '#observe/state.ts'
+import { missingOf, nameOf, sumsArguments } from '#steps/binaries.ts'
+import { changeEach, type HostChange } from '#steps/host-change.ts'
 
 /**
  * Pushes the new binaries to all hosts, beside those in use, before the first member is upgraded. A member that crashes

@@ -1,22 +1,15 @@
-import { suggest } from '../../base/suggest.ts'
-import { quorumOf } from '../../etcd/quorum.ts'
-import { layoutOf } from '../../deployed/layout.ts'
-import { atLeast, minorSeries, sameSeries } from '../../etcd/releases/versions.ts'
-import type { Cluster, NodeName } from '../../inventory/model.ts'
-import { pushed } from '../../steps/binaries.ts'
-import { isHealthy, memberHost, voters } from '../../observe/members.ts'
-import { restartStep, whereItDiffers, type Restart } from '../../steps/rolling-restart.ts'
-import {
-  reached,
-  reachedHosts,
-  withFiles,
-  withHost,
-  type ReachedHost,
-  type ObservedState,
-} from '../../observe/state.ts'
-import type { DesiredMember, DesiredState, EtcdChange, EtcdStep } from '../../desired/state.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { suggest } from '#base/suggest.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { DesiredMember, DesiredState, EtcdChange, EtcdStep } from '#desired/state.ts'
+import { quorumOf } from '#etcd/quorum.ts'
+import { atLeast, minorSeries, sameSeries } from '#etcd/releases/versions.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { isHealthy, memberHost, voters } from '#observe/members.ts'
+import { reached, reachedHosts, withFiles, withHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
+import { pushed } from '#steps/binaries.ts'
+import { restartStep, whereItDiffers, type Restart } from '#steps/rolling-restart.ts'
 import { releaseOf } from './upgrade-path.ts'
-import { shellFile } from '../../base/shell-file.ts'
 
 /**
  * Upgrades running members one at a time, the leader last. Each member gets the staged binaries at its restart, and is

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
-import { flags, hasFlag, type Flag } from '../../etcd/settings/flags.ts'
-import { gateEntries } from '../../etcd/settings/setting-values.ts'
-import type { InventoryEdit } from '../../inventory/source/edit.ts'
+
+import { flags, hasFlag, type Flag } from '#etcd/settings/flags.ts'
+import { gateEntries } from '#etcd/settings/setting-values.ts'
+import type { InventoryEdit } from '#inventory/source/edit.ts'
 
 type Values = Readonly<Record<string, unknown>>
 

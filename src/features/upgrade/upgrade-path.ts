@@ -1,9 +1,9 @@
-import type { OperationRecord } from '../../engine/operation.ts'
-import { needsDowngrade, needsFreshSnapshots } from '../../etcd/releases/upgrade-rules.ts'
-import { compareVersions, sameSeries } from '../../etcd/releases/versions.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { reachedHosts, type ReachedHost, type ObservedState } from '../../observe/state.ts'
-import { pushedVersion } from '../../observe/pushed-binaries.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import { needsDowngrade, needsFreshSnapshots } from '#etcd/releases/upgrade-rules.ts'
+import { compareVersions, sameSeries } from '#etcd/releases/versions.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { pushedVersion } from '#observe/pushed-binaries.ts'
+import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 
 export interface UpgradePath {
   /** The oldest release that a member runs; for a downgrade, the higher one. */

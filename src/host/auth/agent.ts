@@ -1,6 +1,8 @@
 import { connect } from 'node:net'
+
 import type { ParsedKey, SignCallback, SigningRequestOptions } from 'ssh2'
 import ssh2 from 'ssh2'
+
 import { keyType } from '../known-hosts/entries.ts'
 
 export interface AgentKey {

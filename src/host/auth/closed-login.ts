@@ -1,4 +1,4 @@
-import { DeployError } from '../../base/errors.ts'
+import { DeployError } from '#base/errors.ts'
 
 /**
  * Returns the error if sshd closes the connection after the key exchange without a refusal. PAM does so for a blocked

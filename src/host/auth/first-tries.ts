@@ -1,4 +1,4 @@
-import type { SecretSource } from '../../inventory/model.ts'
+import type { SecretSource } from '#inventory/model.ts'
 
 /**
  * Tries a password that several hosts share on one host first, because a wrong password on seven hosts would lock a

@@ -1,11 +1,13 @@
 import { readFile } from 'node:fs/promises'
+
 import type { ParsedKey } from 'ssh2'
 import ssh2 from 'ssh2'
-import type { RevealSecret, SshTarget } from '../../inventory/model.ts'
-import { withoutUtf16 } from '../../base/text-file.ts'
-import type { AgentKey } from './agent.ts'
+
+import { withoutUtf16 } from '#base/text-file.ts'
+import type { RevealSecret, SshTarget } from '#inventory/model.ts'
 import { expandHome } from '../home.ts'
 import { keyType } from '../known-hosts/entries.ts'
+import type { AgentKey } from './agent.ts'
 
 /** A key file that ssh2 can use, one whose key an agent holds, or an unusable one with the reason. */
 export type Identity =

@@ -1,7 +1,8 @@
 import type { ParsedKey } from 'ssh2'
-import type { RevealSecret, SshTarget } from '../../inventory/model.ts'
-import { agentKeys, type AgentKey } from './agent.ts'
+
+import type { RevealSecret, SshTarget } from '#inventory/model.ts'
 import { expandHome } from '../home.ts'
+import { agentKeys, type AgentKey } from './agent.ts'
 import { byOpenSsh, readIdentities, type Identity } from './identity.ts'
 
 /** The keys to offer to the server, in this order, and notes on the keys that are not offered. */

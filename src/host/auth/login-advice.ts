@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
-import type { SshTarget } from '../../inventory/model.ts'
+
+import type { SshTarget } from '#inventory/model.ts'
 import { expandHome } from '../home.ts'
 import { byOpenSsh, type Identity } from './identity.ts'
 

@@ -1,7 +1,8 @@
 import type { AnyAuthMethod } from 'ssh2'
 import type ssh2 from 'ssh2'
-import type { RevealSecret, SshTarget } from '../../inventory/model.ts'
-import type { Secret } from '../../base/secret.ts'
+
+import type { Secret } from '#base/secret.ts'
+import type { RevealSecret, SshTarget } from '#inventory/model.ts'
 import { OneKey } from './agent.ts'
 import type { FirstTries, Outcome } from './first-tries.ts'
 import type { KeyOffers } from './key-offers.ts'

@@ -1,6 +1,7 @@
 import type { AnyAuthMethod } from 'ssh2'
-import { DeployError } from '../../base/errors.ts'
-import type { SshTarget } from '../../inventory/model.ts'
+
+import { DeployError } from '#base/errors.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import type { Outcome } from './first-tries.ts'
 import { loginAdvice } from './login-advice.ts'
 import { loginWays, type LoginMeans, type Progress, type Way } from './login-ways.ts'

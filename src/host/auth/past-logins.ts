@@ -1,5 +1,5 @@
-import { DeployError } from '../../base/errors.ts'
-import type { SshTarget } from '../../inventory/model.ts'
+import { DeployError } from '#base/errors.ts'
+import type { SshTarget } from '#inventory/model.ts'
 
 /**
  * Prevents automatic repetition of a login that was refused or needed a second factor: fail2ban and account locks count

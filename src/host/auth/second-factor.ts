@@ -1,5 +1,6 @@
 import type { KeyboardInteractiveAuthMethod } from 'ssh2'
-import type { Secret } from '../../base/secret.ts'
+
+import type { Secret } from '#base/secret.ts'
 
 export interface Answering {
   name: string

@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import pLimit from 'p-limit'
-import { refusedError, type DeployError } from '../../base/errors.ts'
+
+import { refusedError, type DeployError } from '#base/errors.ts'
 import type { ConfirmHostKey } from './host-key.ts'
 
 /** Asks the user about the host keys that one host shows at several addresses. */

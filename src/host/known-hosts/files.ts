@@ -1,4 +1,4 @@
-import { ownUser } from '../../base/own-user.ts'
+import { ownUser } from '#base/own-user.ts'
 
 /** The known_hosts files that `ssh -G` prints, each setting as a list in one line. */
 export interface ConfiguredFiles {

@@ -1,4 +1,5 @@
 import type { ServerHostKeyAlgorithm } from 'ssh2'
+
 import type { KnownHost } from './entries.ts'
 
 /** Whether the ssh2 library can check a host key of this type. */

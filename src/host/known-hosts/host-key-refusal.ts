@@ -1,7 +1,7 @@
-import { DeployError, exitCode } from '../../base/errors.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
 import { byOpenSsh } from '../auth/identity.ts'
-import type { Verdict } from './host-key-verdict.ts'
 import { fingerprint, keyType } from './entries.ts'
+import type { Verdict } from './host-key-verdict.ts'
 
 export interface ShownKey {
   node: string

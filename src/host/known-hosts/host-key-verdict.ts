@@ -1,5 +1,5 @@
-import { isUsable } from './host-key-algorithms.ts'
 import { keyType, type KnownHost } from './entries.ts'
+import { isUsable } from './host-key-algorithms.ts'
 
 /** The known_hosts lines of a host at one address. */
 export interface KnownPlace {

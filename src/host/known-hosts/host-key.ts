@@ -1,15 +1,17 @@
-import { appendToFile, makeDirectory } from '../../base/durable-files.ts'
-import { refusedError } from '../../base/errors.ts'
 import { readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
+
 import type { ServerHostKeyAlgorithm } from 'ssh2'
-import type { SshTarget } from '../../inventory/model.ts'
-import { encodeLike, withoutUtf16 } from '../../base/text-file.ts'
+
+import { appendToFile, makeDirectory } from '#base/durable-files.ts'
+import { refusedError } from '#base/errors.ts'
+import { encodeLike, withoutUtf16 } from '#base/text-file.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { expandHome } from '../home.ts'
+import { fingerprint, keyType, knownHostName, matchesHost, parseKnownHosts, type KnownHost } from './entries.ts'
 import { offer } from './host-key-algorithms.ts'
 import { refusal } from './host-key-refusal.ts'
 import { judge, type KnownPlace } from './host-key-verdict.ts'
-import { fingerprint, keyType, knownHostName, matchesHost, parseKnownHosts, type KnownHost } from './entries.ts'
 
 /** Asks the user, or a flag, whether to trust a host key that is not in known_hosts. */
 export type ConfirmHostKey = (host: string, fingerprint: string, type: string) => Promise<boolean>

@@ -1,5 +1,5 @@
-import { lookUp, remember, type Place } from './host-key.ts'
 import { expandHome } from '../home.ts'
+import { lookUp, remember, type Place } from './host-key.ts'
 
 /** The known_hosts lines of a host's other addresses. `ssh` itself only looks up the address that it connects to. */
 export interface KnownElsewhere {

@@ -1,11 +1,11 @@
-import { DeployError, exitCode } from '../../base/errors.ts'
-import type { SshTarget } from '../../inventory/model.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { closedLogin } from '../auth/closed-login.ts'
 import { convertPuttyKey } from '../auth/identity.ts'
 import { ignoredKeyAdvice } from '../auth/login-advice.ts'
+import { unreachable } from '../ssh-config/reach.ts'
 import type { Last } from './holder.ts'
 import type { Questions } from './questions.ts'
-import { unreachable } from '../ssh-config/reach.ts'
 
 /**
  * Returns the error for a failed login. ssh has only one exit code, so its output is the only way to distinguish the

@@ -1,7 +1,8 @@
 import { mkdtemp, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { SshTarget } from '../../inventory/model.ts'
+
+import type { SshTarget } from '#inventory/model.ts'
 import { configuration, overMaster } from './options.ts'
 
 /** The private directory of one ControlMaster connection. The process that holds the connection removes it. */

@@ -1,10 +1,11 @@
-import { unlessAborted } from '../unless-aborted.ts'
 import { spawn } from 'node:child_process'
 import { Duplex } from 'node:stream'
+
+import { tail } from '../shell/tail.ts'
 import { forwardingRefusal } from '../ssh2/forward.ts'
+import { unlessAborted } from '../unless-aborted.ts'
 import type { Master } from './master.ts'
 import { refusedByHost } from './proxy.ts'
-import { tail } from '../shell/tail.ts'
 
 /** Opens a TCP connection through the sshd of a logged-in host. */
 export async function forwardOver(master: Master, address: string, port: number, signal: AbortSignal): Promise<Duplex> {

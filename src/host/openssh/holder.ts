@@ -1,8 +1,9 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { rm } from 'node:fs/promises'
-import type { MasterFolder } from './folder.ts'
+
+import { shellFile } from '#base/shell-file.ts'
 import { tail } from '../shell/tail.ts'
-import { shellFile } from '../../base/shell-file.ts'
+import type { MasterFolder } from './folder.ts'
 
 /** The ssh process of a ControlMaster connection, with a parent that cleans up even if this process is killed. */
 export interface Holder {

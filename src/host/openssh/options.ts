@@ -1,4 +1,4 @@
-import type { SshTarget } from '../../inventory/model.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { expandHome } from '../home.ts'
 
 /** A line of OpenSSH's configuration, also for `-o`. */

@@ -1,8 +1,8 @@
-import type { DeployError } from '../../base/errors.ts'
-import type { SshTarget } from '../../inventory/model.ts'
+import type { DeployError } from '#base/errors.ts'
+import { quote } from '#base/quote.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { administrativelyProhibited, forwardingRefusal } from '../ssh2/forward.ts'
 import type { Master } from './master.ts'
-import { quote } from '../../base/quote.ts'
 
 /** How to reach an sshd that needs more than a direct TCP connection. */
 export type OpenSshWay =

@@ -1,5 +1,5 @@
-import type { LoginOptions } from '../ssh2/client.ts'
 import type { Deadline } from '../shell/deadline.ts'
+import type { LoginOptions } from '../ssh2/client.ts'
 import type { AnswerQuestion } from './askpass.ts'
 
 /** Answers ssh's questions and records the results. */

@@ -2,10 +2,11 @@ import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { refused } from '../ssh2/channel.ts'
+
 import type { Attempt } from '../shell/failures.ts'
-import type { Master } from './master.ts'
 import type { Ending, Process } from '../shell/process.ts'
+import { refused } from '../ssh2/channel.ts'
+import type { Master } from './master.ts'
 
 /** Starts a command in its own `ssh` process, which uses the existing connection and never opens a new one. */
 export function openSession(master: Master, command: string, attempt: Attempt): Process {

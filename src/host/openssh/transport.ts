@@ -1,19 +1,20 @@
 import { randomBytes } from 'node:crypto'
-import { DeployError } from '../../base/errors.ts'
-import { SessionRefused, retryWhileBusy } from '../ssh2/channel.ts'
-import { rootShell, type Beside } from '../shell/sudo/beside.ts'
+
+import { DeployError } from '#base/errors.ts'
+import { shellHost } from '../shell-host.ts'
 import type { Escalation } from '../shell/command.ts'
 import type { Attempt } from '../shell/failures.ts'
 import type { Limit } from '../shell/limit.ts'
+import type { Process } from '../shell/process.ts'
+import { untilReady } from '../shell/ready.ts'
+import { rootShell, type Beside } from '../shell/sudo/beside.ts'
+import { passSudo } from '../shell/sudo/sudo.ts'
+import { SessionRefused, retryWhileBusy } from '../ssh2/channel.ts'
+import type { Transport } from '../transport.ts'
 import { forwardOver } from './forward.ts'
 import { openMaster, type Master } from './master.ts'
 import { throughMaster, type OpenSshWay } from './proxy.ts'
-import { untilReady } from '../shell/ready.ts'
 import { openSession } from './session.ts'
-import type { Process } from '../shell/process.ts'
-import { shellHost } from '../shell-host.ts'
-import { passSudo } from '../shell/sudo/sudo.ts'
-import type { Transport } from '../transport.ts'
 
 /**
  * Uses the installed OpenSSH with the user's own configuration: host and user certificates, FIDO keys, GSSAPI, PKCS#11.

@@ -1,4 +1,5 @@
 import { StringDecoder } from 'node:string_decoder'
+
 import type { RunOptions, RunResult } from '../host.ts'
 
 export const stdoutLimitBytes = 16 * 2 ** 20

@@ -1,4 +1,4 @@
-import type { Secret } from '../../base/secret.ts'
+import type { Secret } from '#base/secret.ts'
 import type { Turn } from '../auth/first-tries.ts'
 
 /** How the SSH user becomes root. */

@@ -1,8 +1,9 @@
 import { posix } from 'node:path'
-import { takePipe, type Beside } from './sudo/beside.ts'
+
+import { quote } from '#base/quote.ts'
+import { shellFile } from '#base/shell-file.ts'
 import type { FilePut, Script } from '../host.ts'
-import { quote } from '../../base/quote.ts'
-import { shellFile } from '../../base/shell-file.ts'
+import { takePipe, type Beside } from './sudo/beside.ts'
 import { sentBytes } from './upload.ts'
 
 export const prelude = shellFile(import.meta.url, './prelude.sh')

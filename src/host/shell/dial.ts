@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { Duplex } from 'node:stream'
 
-import { DeployError } from '../../base/errors.ts'
-import { quote } from '../../base/quote.ts'
-import { shellFile } from '../../base/shell-file.ts'
+import { DeployError } from '#base/errors.ts'
+import { quote } from '#base/quote.ts'
+import { shellFile } from '#base/shell-file.ts'
 import { unlessAborted } from '../unless-aborted.ts'
 import { write, type Process } from './process.ts'
 import { tail } from './tail.ts'

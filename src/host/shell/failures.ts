@@ -1,4 +1,4 @@
-import { DeployError, exitCode } from '../../base/errors.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
 import type { Ending } from './process.ts'
 
 /** The host and purpose of a command, for all its errors. */

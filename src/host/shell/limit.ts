@@ -1,6 +1,6 @@
-import type { DeployError } from '../../base/errors.ts'
-import { deadlinePassed, interrupted, type Attempt } from './failures.ts'
+import type { DeployError } from '#base/errors.ts'
 import type { RunOptions } from '../host.ts'
+import { deadlinePassed, interrupted, type Attempt } from './failures.ts'
 import { startup, type Startup } from './startup.ts'
 
 /** Aborts a command at its deadline, which progress of an upload extends, or if the run is aborted. */

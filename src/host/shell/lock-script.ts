@@ -1,6 +1,6 @@
+import { quote } from '#base/quote.ts'
+import { shellFile } from '#base/shell-file.ts'
 import type { Fence } from '../host.ts'
-import { quote } from '../../base/quote.ts'
-import { shellFile } from '../../base/shell-file.ts'
 
 /** After this time without a keep-alive from the controller, its scripts are ended and the lock is released. */
 const silenceSeconds = 50

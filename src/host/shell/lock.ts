@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+
+import type { Fence, HeldByOther, LockOptions, Locked, Script } from '../host.ts'
 import { blockOutput, stdoutLimitBytes } from './block-output.ts'
 import { composeBlocks, composeScript } from './compose.ts'
 import { holderGone, scriptsStuck, tooMuchOutput } from './failures.ts'
-import type { Fence, HeldByOther, LockOptions, Locked, Script } from '../host.ts'
 import { composeLock } from './lock-script.ts'
 import type { Shell } from './shell.ts'
 import { talk, type Talk } from './talk.ts'

@@ -1,12 +1,13 @@
 import { randomBytes } from 'node:crypto'
+
 import type { RunOptions, RunResult, Script } from '../host.ts'
-import type { Shell } from './shell.ts'
 import { blockOutput, stdoutLimitBytes } from './block-output.ts'
 import { composeRun, composeScript } from './compose.ts'
 import { lockLost, noPrivatePipe, tooMuchOutput } from './failures.ts'
-import { sendInput, sentTotal, uploadAll } from './upload.ts'
-import { talk, type Listener } from './talk.ts'
 import { composeGuard } from './lock-script.ts'
+import type { Shell } from './shell.ts'
+import { talk, type Listener } from './talk.ts'
+import { sendInput, sentTotal, uploadAll } from './upload.ts'
 
 /** Runs the blocks in order in one command, and returns the output and exit code of each. */
 export async function runBlocks(shell: Shell, blocks: readonly Script[], options: RunOptions): Promise<RunResult> {

@@ -1,7 +1,7 @@
-import type { Beside } from './sudo/beside.ts'
 import type { Attempt } from './failures.ts'
 import type { Limit } from './limit.ts'
 import type { Process } from './process.ts'
+import type { Beside } from './sudo/beside.ts'
 
 /** Starts root shells on a host, over either transport. */
 export interface Shell extends Reports {

@@ -1,4 +1,4 @@
-import type { DeployError } from '../../base/errors.ts'
+import type { DeployError } from '#base/errors.ts'
 import { printedPrompt } from './command.ts'
 import {
   deadlinePassed,

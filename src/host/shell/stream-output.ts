@@ -1,5 +1,6 @@
 import type { Readable } from 'node:stream'
 import { finished } from 'node:stream/promises'
+
 import { frameParser } from './frames.ts'
 import { tail } from './tail.ts'
 

@@ -1,16 +1,17 @@
-import { unlessAborted } from '../unless-aborted.ts'
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connectionLost, endedEarly, type Attempt } from './failures.ts'
+
+import { quote } from '#base/quote.ts'
+import { shellFile } from '#base/shell-file.ts'
 import type { OutputStream, StreamEnd, StreamOptions } from '../host.ts'
+import { unlessAborted } from '../unless-aborted.ts'
+import { connectionLost, endedEarly, type Attempt } from './failures.ts'
 import { limit } from './limit.ts'
 import { write, type Process } from './process.ts'
 import type { Shell } from './shell.ts'
-import { commandOutput, type CommandOutput } from './stream-output.ts'
 import type { Startup } from './startup.ts'
+import { commandOutput, type CommandOutput } from './stream-output.ts'
 import { orAborted } from './talk.ts'
-import { quote } from '../../base/quote.ts'
-import { shellFile } from '../../base/shell-file.ts'
 
 /** Longer than the host needs to kill a command that ignores SIGTERM. */
 const endingMs = 5000

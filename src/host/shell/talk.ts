@@ -1,13 +1,14 @@
 import type { Readable } from 'node:stream'
 import { finished } from 'node:stream/promises'
-import { unlessAborted } from '../unless-aborted.ts'
-import { scriptFrame, type Beside } from './sudo/beside.ts'
+
 import type { RunOptions } from '../host.ts'
-import type { Shell } from './shell.ts'
+import { unlessAborted } from '../unless-aborted.ts'
 import { connectionLost, endedEarly, marksBroken, type Attempt } from './failures.ts'
 import { EndlessMark, frameParser } from './frames.ts'
 import { limit } from './limit.ts'
 import { write, type Ending, type Process } from './process.ts'
+import type { Shell } from './shell.ts'
+import { scriptFrame, type Beside } from './sudo/beside.ts'
 import { tail } from './tail.ts'
 
 const stderrLimitBytes = 64 * 1024

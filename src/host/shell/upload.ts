@@ -1,8 +1,8 @@
 import { createReadStream } from 'node:fs'
-
-import { DeployError } from '../../base/errors.ts'
-import type { FilePut, Script } from '../host.ts'
 import { readFile } from 'node:fs/promises'
+
+import { DeployError } from '#base/errors.ts'
+import type { FilePut, Script } from '../host.ts'
 
 const chunkBytes = 256 * 1024
 

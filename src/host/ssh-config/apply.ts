@@ -1,8 +1,9 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { DeployError, exitCode } from '../../base/errors.ts'
-import { ownUser } from '../../base/own-user.ts'
-import type { SshTarget } from '../../inventory/model.ts'
+
+import { DeployError, exitCode } from '#base/errors.ts'
+import { ownUser } from '#base/own-user.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { expandHome } from '../home.ts'
 import { knownHostsFiles } from '../known-hosts/files.ts'
 import { stderrOf, agentOf, keysOf, userOf } from './login-settings.ts'

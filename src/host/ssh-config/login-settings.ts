@@ -1,6 +1,7 @@
 import { access } from 'node:fs/promises'
-import type { SshTarget } from '../../inventory/model.ts'
-import { ownUser } from '../../base/own-user.ts'
+
+import { ownUser } from '#base/own-user.ts'
+import type { SshTarget } from '#inventory/model.ts'
 
 /**
  * Returns the user for a login for which the inventory sets none. `ssh -G` also prints ssh's defaults: a jump host then

@@ -1,7 +1,8 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { DeployError, exitCode } from '../../base/errors.ts'
-import type { SshTarget } from '../../inventory/model.ts'
+
+import { DeployError, exitCode } from '#base/errors.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { expandHome } from '../home.ts'
 import { knownHostsFiles } from '../known-hosts/files.ts'
 import { stderrOf, agentOf, keysOf, userOf } from './login-settings.ts'

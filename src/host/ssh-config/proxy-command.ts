@@ -1,11 +1,12 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { Duplex, type Readable, type Writable } from 'node:stream'
-import { DeployError, exitCode } from '../../base/errors.ts'
-import type { SshTarget } from '../../inventory/model.ts'
+
+import { DeployError, exitCode } from '#base/errors.ts'
+import type { SshTarget } from '#inventory/model.ts'
+import { tail } from '../shell/tail.ts'
 import type { Reached } from './reach.ts'
 import { expandTokens } from './tokens.ts'
-import { tail } from '../shell/tail.ts'
 
 /** Connects through the ProxyCommand of the OpenSSH configuration. */
 export async function throughCommand(

@@ -1,7 +1,8 @@
 import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { DeployError, HostSilent, type Headline } from '../../base/errors.ts'
-import type { SshTarget } from '../../inventory/model.ts'
+
+import { DeployError, HostSilent, type Headline } from '#base/errors.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { throughCommand } from './proxy-command.ts'
 
 /** A new connection to an sshd, before the first line from it. */

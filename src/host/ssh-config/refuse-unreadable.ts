@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
-import { usageError } from '../../base/errors.ts'
+
+import { usageError } from '#base/errors.ts'
 
 /** Refuses a file that OpenSSH misreads: UTF-16, or CR line ends, which make it one long line, perhaps a comment. */
 export async function refuseUnreadable(config: string): Promise<void> {

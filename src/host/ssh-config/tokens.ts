@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto'
 import { homedir, hostname } from 'node:os'
-import type { SshTarget } from '../../inventory/model.ts'
-import { ownUser } from '../../base/own-user.ts'
+
+import { ownUser } from '#base/own-user.ts'
+import type { SshTarget } from '#inventory/model.ts'
 
 export interface TokensOf extends Pick<SshTarget, 'host' | 'port' | 'user' | 'hostKeyAlias'> {
   /** The original host name, if HostName in OpenSSH's configuration has replaced it. */

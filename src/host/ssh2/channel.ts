@@ -1,11 +1,13 @@
 import { once } from 'node:events'
 import type { Duplex } from 'node:stream'
+
 import type { ClientChannel } from 'ssh2'
-import { DeployError } from '../../base/errors.ts'
-import type { Client } from './client.ts'
+
+import { DeployError } from '#base/errors.ts'
 import type { Attempt } from '../shell/failures.ts'
 import { connectionLost } from '../shell/failures.ts'
 import type { Ending, Process } from '../shell/process.ts'
+import type { Client } from './client.ts'
 import { startCommand } from './session-channel.ts'
 import type { Sessions } from './sessions.ts'
 

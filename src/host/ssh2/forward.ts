@@ -1,6 +1,8 @@
 import type { Duplex } from 'node:stream'
+
 import type { Client } from 'ssh2'
-import { DeployError, HostSilent } from '../../base/errors.ts'
+
+import { DeployError, HostSilent } from '#base/errors.ts'
 
 /** sshd does not forward connections (`AllowTcpForwarding no`, `PermitOpen`, `restrict`). */
 export class ForwardingRefused extends DeployError {}

@@ -1,10 +1,12 @@
 import type { Duplex } from 'node:stream'
+
 import type { Client as SshClient } from 'ssh2'
 import ssh2 from 'ssh2'
-import { DeployError } from '../../base/errors.ts'
-import type { HostKeyCheck } from '../known-hosts/host-key.ts'
+
+import { DeployError } from '#base/errors.ts'
 import { closedLogin } from '../auth/closed-login.ts'
 import type { Login } from '../auth/login.ts'
+import type { HostKeyCheck } from '../known-hosts/host-key.ts'
 import { saveRoundTrips } from './login-round-trips.ts'
 import { lowerPacketCost } from './packet-cost.ts'
 

@@ -1,14 +1,15 @@
 import { randomBytes } from 'node:crypto'
+
+import type { Host } from '../host.ts'
+import { shellHost } from '../shell-host.ts'
+import { readingShell, remoteCommand, type Escalation } from '../shell/command.ts'
+import type { Reports } from '../shell/shell.ts'
+import { rootShell } from '../shell/sudo/beside.ts'
+import { passSudo } from '../shell/sudo/sudo.ts'
 import { openChannel, openOnce } from './channel.ts'
 import type { Client } from './client.ts'
-import { readingShell, remoteCommand, type Escalation } from '../shell/command.ts'
-import { rootShell } from '../shell/sudo/beside.ts'
 import { forward } from './forward.ts'
-import type { Host } from '../host.ts'
 import { nextShell } from './next-shell.ts'
-import type { Reports } from '../shell/shell.ts'
-import { shellHost } from '../shell-host.ts'
-import { passSudo } from '../shell/sudo/sudo.ts'
 
 /** On a nearby host, one more shell costs more than it saves. */
 const farMs = 40

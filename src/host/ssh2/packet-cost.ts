@@ -1,5 +1,6 @@
 import { createSecretKey, type KeyObject } from 'node:crypto'
 import type { Duplex } from 'node:stream'
+
 import type { Client } from 'ssh2'
 
 /** Private parts of the ssh2 library. Only the ciphers with AES-GCM, which it prefers, have these keys. */

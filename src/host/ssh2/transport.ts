@@ -1,11 +1,11 @@
+import { applySshConfig } from '../ssh-config/apply.ts'
+import type { Reached } from '../ssh-config/reach.ts'
+import { reach } from '../ssh-config/reach.ts'
+import type { Transport } from '../transport.ts'
 import type { Client } from './client.ts'
 import { openClient } from './client.ts'
 import { forward } from './forward.ts'
-import type { Reached } from '../ssh-config/reach.ts'
-import { reach } from '../ssh-config/reach.ts'
-import { applySshConfig } from '../ssh-config/apply.ts'
 import { sshHost } from './host.ts'
-import type { Transport } from '../transport.ts'
 
 type Reach = (signal: AbortSignal) => Promise<Reached>
 

@@ -1,10 +1,10 @@
 import { defaultTokenTtl } from '../auth-names.ts'
 import { lookUp } from '../mistakes/describe.ts'
-import { explainNode } from './node.ts'
-import { explained, plainValues, secretText, values, type Explained } from './entry.ts'
 import type { BinarySource, Cluster, Paths, Signer } from '../model.ts'
-import { originsIn, type FindOrigin } from './origin.ts'
 import type { Path } from '../schema-keys.ts'
+import { explained, plainValues, secretText, values, type Explained } from './entry.ts'
+import { explainNode } from './node.ts'
+import { originsIn, type FindOrigin } from './origin.ts'
 
 /** Lists every resolved value, defaults included, with its origin. `raw` is the file's export, `source` its text. */
 export function explain(cluster: Cluster, raw: unknown, source: string): Explained[] {

@@ -1,8 +1,8 @@
 import type { SecretSource } from '../model.ts'
-import type { FindOrigin, Origin } from './origin.ts'
 import { isPlain, type Plain, type Sections } from '../plain-keys.ts'
 import { keysAt, type Path } from '../schema-keys.ts'
 import { isRecord } from '../schema.ts'
+import type { FindOrigin, Origin } from './origin.ts'
 
 /** A value of the resolved inventory, with its path and origin. */
 export interface Explained {

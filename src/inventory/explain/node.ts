@@ -1,7 +1,7 @@
-import { explained, plainValues, secretText, values, type Explained } from './entry.ts'
 import type { Node, SshKey, SshTarget } from '../model.ts'
-import type { FindOrigin, Origin } from './origin.ts'
 import type { Path } from '../schema-keys.ts'
+import { explained, plainValues, secretText, values, type Explained } from './entry.ts'
+import type { FindOrigin, Origin } from './origin.ts'
 
 /** Explains the values of one node, including those from the inventory's `ssh` and `settings`. */
 export function explainNode(node: Node, find: FindOrigin): Explained[] {

@@ -1,6 +1,6 @@
 import { lookUp, pathText } from '../mistakes/describe.ts'
-import { spotsOf } from '../source/line-of.ts'
 import type { Path } from '../schema-keys.ts'
+import { spotsOf } from '../source/line-of.ts'
 
 export type Origin =
   /**

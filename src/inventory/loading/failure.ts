@@ -1,8 +1,9 @@
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { DeployError, exitCode } from '../../base/errors.ts'
-import { readText } from '../../base/text-file.ts'
+
+import { DeployError, exitCode } from '#base/errors.ts'
+import { readText } from '#base/text-file.ts'
 import { exportHint, importHint, syntaxHint } from './hints.ts'
 
 /** Explains why an inventory, a playbook or a file that it imports could not be loaded, with the line and the fix. */

@@ -1,6 +1,7 @@
 import { realpath } from 'node:fs/promises'
-import { DeployError, exitCode } from '../../base/errors.ts'
-import { readText } from '../../base/text-file.ts'
+
+import { DeployError, exitCode } from '#base/errors.ts'
+import { readText } from '#base/text-file.ts'
 
 /** Reads an inventory that another program has generated. Returns it like `loadModule`. */
 export async function loadJson(path: string): Promise<{ module: Record<string, unknown>; file: string }> {

@@ -1,8 +1,9 @@
 import { realpath } from 'node:fs/promises'
-import { pathToFileURL, fileURLToPath } from 'node:url'
-import { loadFailure } from './failure.ts'
 import { registerHooks } from 'node:module'
-import { decodeText } from '../../base/text-file.ts'
+import { pathToFileURL, fileURLToPath } from 'node:url'
+
+import { decodeText } from '#base/text-file.ts'
+import { loadFailure } from './failure.ts'
 
 /** Imports a TypeScript or JavaScript file of the user. Error messages call it `what`. */
 export async function loadModule(

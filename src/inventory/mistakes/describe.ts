@@ -1,5 +1,6 @@
 import type { z } from 'zod'
-import { nearest } from '../../base/nearest.ts'
+
+import { nearest } from '#base/nearest.ts'
 import { quoted } from '../network/address.ts'
 import { keysAt, placesOf, type Path } from '../schema-keys.ts'
 import { kindName, wrongKind } from './wrong-kind.ts'

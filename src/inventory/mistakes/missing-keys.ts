@@ -1,8 +1,8 @@
 import type { Inventory, JumpOptions } from '../define.ts'
-import type { InventoryProblem } from './describe.ts'
-import { localPath } from '../paths/local-path.ts'
 import type { Partly } from '../partly.ts'
+import { localPath } from '../paths/local-path.ts'
 import type { Surroundings } from '../ssh.ts'
+import type { InventoryProblem } from './describe.ts'
 
 type Login = Partly<Pick<JumpOptions, 'key' | 'agent' | 'password'>>
 type Controller = Pick<Surroundings, 'home' | 'folder' | 'exists'>

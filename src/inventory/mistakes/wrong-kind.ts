@@ -1,6 +1,6 @@
-import { insteadOfPorts } from '../../etcd/one-port.ts'
-import { exampleAt } from './example-values.ts'
+import { insteadOfPorts } from '#etcd/one-port.ts'
 import type { Path } from '../schema-keys.ts'
+import { exampleAt } from './example-values.ts'
 
 /** Describes a missing value, or one of the wrong type, with the expected type and an example. */
 export function wrongKind(kinds: readonly string[], path: Path, found: { value: unknown; present: boolean }): string {

@@ -1,5 +1,6 @@
 import { isIP, isIPv4, isIPv6 } from 'node:net'
-import { canonicalIp } from '../../pki/sans.ts'
+
+import { canonicalIp } from '#pki/sans.ts'
 
 /** Writes an address or name in one form, so that equal ones have equal texts. */
 export function canonicalAddress(text: string): string {

@@ -1,9 +1,9 @@
-import { listening } from './listening.ts'
-import { defaultPorts } from '../rules/addresses.ts'
-import { canonicalAddress, isAddress } from './address.ts'
 import type { NodeOptions } from '../define.ts'
 import type { ClientEndpoint } from '../model.ts'
 import type { Partly } from '../partly.ts'
+import { defaultPorts } from '../rules/addresses.ts'
+import { canonicalAddress, isAddress } from './address.ts'
+import { listening } from './listening.ts'
 
 /** Where etcd listens for peers or clients, and where they reach it. */
 export function endpoint(node: Partly<NodeOptions>, kind: 'peer' | 'client'): Omit<ClientEndpoint, 'advertise'> {

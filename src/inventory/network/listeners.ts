@@ -1,5 +1,5 @@
+import { placeIn } from '#etcd/reported-url.ts'
 import type { Node, PeerEndpoint } from '../model.ts'
-import { placeIn } from '../../etcd/reported-url.ts'
 import { listensOf } from './urls.ts'
 
 export interface Listener {

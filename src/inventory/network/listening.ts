@@ -1,5 +1,5 @@
+import { placeIn } from '#etcd/reported-url.ts'
 import type { ClientEndpoint } from '../model.ts'
-import { placeIn } from '../../etcd/reported-url.ts'
 import { isLoopback, isWildcard } from './urls.ts'
 
 export type Listening = Pick<ClientEndpoint, 'listen' | 'alsoListen' | 'loopback'>

@@ -1,10 +1,10 @@
-import { listenersOf } from './listeners.ts'
-import { checkSettings } from '../../etcd/settings/settings.ts'
-import { checkVersion } from '../../etcd/releases/versions.ts'
+import { checkVersion } from '#etcd/releases/versions.ts'
+import { checkSettings } from '#etcd/settings/settings.ts'
 import type { Inventory } from '../define.ts'
 import type { InventoryProblem } from '../mistakes/describe.ts'
-import { endpoint } from './endpoint.ts'
 import type { Partly } from '../partly.ts'
+import { endpoint } from './endpoint.ts'
+import { listenersOf } from './listeners.ts'
 
 const key = 'listen-metrics-urls'
 

@@ -1,5 +1,5 @@
-import { clusterOn } from './cluster-on.ts'
 import type { Cluster, NodeName } from '../model.ts'
+import { clusterOn } from './cluster-on.ts'
 
 /** Returns the different directories of these nodes. `all` also has those of their write-ahead logs. */
 export function dataFolders(cluster: Cluster, names: readonly NodeName[]): { data: string[]; all: string[] } {

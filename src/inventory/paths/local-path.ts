@@ -1,4 +1,5 @@
 import { isAbsolute, join, resolve } from 'node:path'
+
 import { quoted } from '../network/address.ts'
 
 /** Returns why a path on the controller is invalid, or undefined. */

@@ -1,8 +1,8 @@
 import type { Inventory, PathOptions } from '../define.ts'
 import { pathText, type InventoryProblem } from '../mistakes/describe.ts'
+import type { Partly } from '../partly.ts'
 import { canonicalPath, isWithin, ownFolderProblem } from './host-path.ts'
 import { defaultPaths, pathOptions } from './path-presets.ts'
-import type { Partly } from '../partly.ts'
 
 /** Checks that only etcd uses the directories whose mode and owner etcd-deploy sets, and that none are nested. */
 export function pathProblems(inventory: Partly<Inventory>): InventoryProblem[] {

@@ -1,6 +1,6 @@
-import { canonicalAddress } from '../network/address.ts'
 import type { Inventory } from '../define.ts'
 import type { InventoryProblem } from '../mistakes/describe.ts'
+import { canonicalAddress } from '../network/address.ts'
 import type { Partly } from '../partly.ts'
 
 type NodeParts = Partly<Inventory['nodes'][string]>

@@ -1,8 +1,8 @@
-import { nearest } from '../../base/nearest.ts'
-import { quoted } from '../network/address.ts'
+import { nearest } from '#base/nearest.ts'
 import { accesses, root } from '../auth-names.ts'
 import type { AuthOptions, Inventory } from '../define.ts'
 import { pathText, type InventoryProblem } from '../mistakes/describe.ts'
+import { quoted } from '../network/address.ts'
 import type { Partly } from '../partly.ts'
 
 /** Checks that users and roles fit each other, and that etcd-deploy can log in. */

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
+
 import type { Inventory, MachineOptions } from '../define.ts'
-import type { InventoryProblem } from '../mistakes/describe.ts'
 import { parseJump } from '../jump-text.ts'
+import type { InventoryProblem } from '../mistakes/describe.ts'
 import type { Partly } from '../partly.ts'
 import { canonicalPath, isWithin } from '../paths/host-path.ts'
 import { defaultPaths, pathOptions } from '../paths/path-presets.ts'

@@ -1,8 +1,8 @@
-import { isLoopback, isWildcard, listensOf } from '../network/urls.ts'
-import { isAddress } from '../network/address.ts'
 import type { Inventory } from '../define.ts'
 import type { InventoryProblem } from '../mistakes/describe.ts'
+import { isAddress } from '../network/address.ts'
 import { endpoint } from '../network/endpoint.ts'
+import { isLoopback, isWildcard, listensOf } from '../network/urls.ts'
 import type { Partly } from '../partly.ts'
 
 type NodeParts = Partly<Inventory['nodes'][string]>

@@ -1,5 +1,5 @@
-import { checkSettings, type Problem as SettingProblem } from '../../etcd/settings/settings.ts'
-import { checkVersion } from '../../etcd/releases/versions.ts'
+import { checkVersion } from '#etcd/releases/versions.ts'
+import { checkSettings, type Problem as SettingProblem } from '#etcd/settings/settings.ts'
 import type { Inventory } from '../define.ts'
 import type { InventoryProblem } from '../mistakes/describe.ts'
 import type { Partly } from '../partly.ts'

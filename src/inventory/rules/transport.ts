@@ -1,7 +1,7 @@
 import type { Inventory, SshOptions } from '../define.ts'
-import { machineEntries } from './deliveries.ts'
 import type { InventoryProblem } from '../mistakes/describe.ts'
 import type { Partly } from '../partly.ts'
+import { machineEntries } from './deliveries.ts'
 
 type Login = Partly<Omit<SshOptions, 'concurrency'>>
 

@@ -1,9 +1,9 @@
 import type { File, ObjectExpression } from '@babel/types'
 
 import { pathText } from '../mistakes/describe.ts'
+import { valueOf, whereWritten, type Key, type Literal, type Written } from './find-value.ts'
 import { insertInto, put, quoteOf, spelled, type Entries, type Splice, type Value } from './insert.ts'
 import { span, syntaxOf, usesOf } from './syntax.ts'
-import { valueOf, whereWritten, type Key, type Literal, type Written } from './find-value.ts'
 
 export interface InventoryEdit {
   /** Keys from the inventory's top: `['nodes', 'node2', 'client', 'advertise', 0]`. */

@@ -1,8 +1,8 @@
 import type { File, ObjectExpression, ObjectProperty } from '@babel/types'
 
 import { behindComments, commaBehind, ownLine } from './between.ts'
-import { nodesIn, span } from './syntax.ts'
 import type { Key } from './find-value.ts'
+import { nodesIn, span } from './syntax.ts'
 
 export interface Splice {
   start: number

@@ -1,4 +1,5 @@
 import type { Expression, File, MemberExpression, Node } from '@babel/types'
+
 import type { Path } from '../schema-keys.ts'
 import { constantOf, exported, keyOf, nodesIn, syntaxOf, unwrapped } from './syntax.ts'
 

@@ -1,12 +1,12 @@
-import { listensOf } from '../network/urls.ts'
-import { defaultPorts } from '../rules/addresses.ts'
-import { canonicalAddress } from '../network/address.ts'
-import { defaultListen, endpoint } from '../network/endpoint.ts'
 import type { NodeOptions } from '../define.ts'
-import type { InventoryEdit } from './edit.ts'
 import type { ClientEndpoint, Endpoints } from '../model.ts'
 import { addressesOf, type Move } from '../move.ts'
+import { canonicalAddress } from '../network/address.ts'
+import { defaultListen, endpoint } from '../network/endpoint.ts'
+import { listensOf } from '../network/urls.ts'
+import { defaultPorts } from '../rules/addresses.ts'
 import { schema } from '../schema.ts'
+import type { InventoryEdit } from './edit.ts'
 import type { Key } from './find-value.ts'
 
 /** Returns the edits that replace a member's old address everywhere. `raw` is the export of the inventory's file. */

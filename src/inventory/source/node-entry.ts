@@ -1,5 +1,5 @@
-import { defaultPorts } from '../rules/addresses.ts'
 import type { Node } from '../model.ts'
+import { defaultPorts } from '../rules/addresses.ts'
 
 interface Place {
   address: string

@@ -1,11 +1,11 @@
 import type { File, Node } from '@babel/types'
 
-import { behindComments, commaBehind, lastCommentIn, ownLine } from './between.ts'
 import { pathText } from '../mistakes/describe.ts'
+import { behindComments, commaBehind, lastCommentIn, ownLine } from './between.ts'
 import { spliced, type Edited } from './edit.ts'
+import { propertyWritten, type Key } from './find-value.ts'
 import type { Splice } from './insert.ts'
 import { span, syntaxOf, usesOf } from './syntax.ts'
-import { propertyWritten, type Key } from './find-value.ts'
 
 /**
  * Removes an entry from the source of an inventory, with its comma and the comments after it on its line. A comment

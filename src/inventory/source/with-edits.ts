@@ -1,5 +1,5 @@
-import type { InventoryEdit } from './edit.ts'
 import { schema } from '../schema.ts'
+import type { InventoryEdit } from './edit.ts'
 import type { Key } from './find-value.ts'
 
 type Values = Record<Key, unknown>

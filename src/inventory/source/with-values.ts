@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 
-import { lookUp } from '../mistakes/describe.ts'
 import { differingPaths } from '../differing-paths.ts'
+import { lookUp } from '../mistakes/describe.ts'
 import { editInventory, type Edited } from './edit.ts'
 import { sourceText } from './print.ts'
 import { removeFromSource } from './remove.ts'

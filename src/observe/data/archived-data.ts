@@ -1,5 +1,5 @@
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { Cluster, HostCluster, NodeName } from '../../inventory/model.ts'
+import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../state.ts'
 
 /** The data that `down` has renamed last, grouped by hosts with the same directories. */

@@ -1,5 +1,5 @@
-import { layoutOf } from '../../deployed/layout.ts'
-import type { HostCluster } from '../../inventory/model.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { HostCluster } from '#inventory/model.ts'
 import { ownershipOf } from '../foreign/ownership.ts'
 import type { ReachedHost } from '../state.ts'
 

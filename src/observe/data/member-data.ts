@@ -1,4 +1,4 @@
-import type { HostCluster } from '../../inventory/model.ts'
+import type { HostCluster } from '#inventory/model.ts'
 import type { ReachedHost } from '../state.ts'
 
 /**

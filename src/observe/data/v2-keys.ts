@@ -1,8 +1,8 @@
-import type { Emit } from '../../engine/events.ts'
-import type { Problem } from '../../engine/problem.ts'
-import { DeployError } from '../../base/errors.ts'
-import { walDirOf } from '../../deployed/layout.ts'
-import type { HostCluster } from '../../inventory/model.ts'
+import { DeployError } from '#base/errors.ts'
+import { walDirOf } from '#deployed/layout.ts'
+import type { Emit } from '#engine/events.ts'
+import type { Problem } from '#engine/problem.ts'
+import type { HostCluster } from '#inventory/model.ts'
 import { isHealthy } from '../members.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../state.ts'
 

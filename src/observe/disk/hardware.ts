@@ -1,10 +1,10 @@
-import { suggest } from '../../base/suggest.ts'
-import { hostOf } from '../../engine/observe.ts'
-import { DeployError } from '../../base/errors.ts'
-import { runScript } from '../../engine/run-script.ts'
-import type { NodeName } from '../../inventory/model.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import { shellFile } from '../../base/shell-file.ts'
+import { DeployError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { suggest } from '#base/suggest.ts'
+import { hostOf } from '#engine/observe.ts'
+import { runScript } from '#engine/run-script.ts'
+import type { NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import type { ObserveContext } from '../hosts.ts'
 
 export interface Hardware {

@@ -1,4 +1,4 @@
-import type { DiskHistograms, Histogram } from '../../etcd/metrics.ts'
+import type { DiskHistograms, Histogram } from '#etcd/metrics.ts'
 
 /** etcd's limits for the 99th percentile: `fsync` saves its log before each answer, `commit` saves its database. */
 export const limitsMs = { fsync: 10, commit: 25 } as const

@@ -1,8 +1,8 @@
-import { envName } from '../../etcd/settings/env-line.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { Cluster, NodeName } from '../../inventory/model.ts'
-import { heldData } from './held-data.ts'
+import { envName } from '#etcd/settings/env-line.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import type { ObservedHost, ReachedHost } from '../state.ts'
+import { heldData } from './held-data.ts'
 
 /**
  * Describes the host of a member that another tool has set up like that of any other member, so that its health counts

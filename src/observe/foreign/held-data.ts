@@ -1,8 +1,8 @@
-import { suggest } from '../../base/suggest.ts'
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import { walDirOf } from '../../deployed/layout.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { Cluster, HostCluster, NodeName } from '../../inventory/model.ts'
+import { suggest } from '#base/suggest.ts'
+import { walDirOf } from '#deployed/layout.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import type { OtherEtcd, ReachedHost } from '../state.ts'
 
 /** Members that still run as another tool has set them up. Only `adopt` may change them. */

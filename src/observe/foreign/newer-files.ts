@@ -1,6 +1,6 @@
-import { layoutOf } from '../../deployed/layout.ts'
-import { thisWriter, writerOf, type Writer } from '../../deployed/service/written-by.ts'
-import type { Cluster, NodeName } from '../../inventory/model.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { thisWriter, writerOf, type Writer } from '#deployed/service/written-by.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
 import { reachedHosts, type ObservedState } from '../state.ts'
 
 /** The hosts whose files were written by a newer etcd-deploy than this one. */

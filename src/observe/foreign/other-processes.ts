@@ -1,10 +1,10 @@
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { Cluster, Node } from '../../inventory/model.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { takenPorts } from '../network/port-conflicts.ts'
+import type { ReachedHost } from '../state.ts'
 import { heldData, nameOf } from './held-data.ts'
 import { takeOver } from './traces.ts'
-import type { ReachedHost } from '../state.ts'
-import { takenPorts } from '../network/port-conflicts.ts'
 
 /** Another etcd that uses ports or data of our member. An etcd that uses neither is no problem. */
 export function checkOtherEtcd(cluster: Cluster, node: Node, on: ReachedHost): Problem[] {

@@ -1,9 +1,9 @@
-import { envValues } from '../../etcd/settings/env-file.ts'
+import { plainPath } from '#base/plain-word.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { envValues } from '#etcd/settings/env-file.ts'
+import type { Cluster, HostCluster } from '#inventory/model.ts'
 import { hasMemberData } from '../data/member-data.ts'
-import { layoutOf } from '../../deployed/layout.ts'
-import type { Cluster, HostCluster } from '../../inventory/model.ts'
 import type { ReachedHost } from '../state.ts'
-import { plainPath } from '../../base/plain-word.ts'
 
 /** A part of a host that this cluster has, or will have. */
 export type Part = 'unit' | 'settings' | 'wrapper' | 'binaries'

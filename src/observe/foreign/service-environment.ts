@@ -1,5 +1,5 @@
-import { serviceLines, variablesOf, type UnitLine } from '../../deployed/service/unit-lines.ts'
-import { envValues } from '../../etcd/settings/env-file.ts'
+import { serviceLines, variablesOf, type UnitLine } from '#deployed/service/unit-lines.ts'
+import { envValues } from '#etcd/settings/env-file.ts'
 import type { AddedToService, ObservedProcess } from '../state.ts'
 
 /** A setting of a drop-in, with the file that holds it. */

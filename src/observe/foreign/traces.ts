@@ -1,10 +1,10 @@
-import { suggestAsIs } from '../../base/suggest.ts'
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import { layoutOf } from '../../deployed/layout.ts'
-import type { Cluster, NodeName } from '../../inventory/model.ts'
+import { suggestAsIs } from '#base/suggest.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import type { ReachedHost } from '../state.ts'
 import { checkConverted } from './held-data.ts'
 import { ownershipOf } from './ownership.ts'
-import type { ReachedHost } from '../state.ts'
 
 /** Finds signs that a host's member belongs to another cluster or was set up by hand, and so must not be changed. */
 export function checkForeignTraces(cluster: Cluster, name: NodeName, host: ReachedHost): Problem[] {

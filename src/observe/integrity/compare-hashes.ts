@@ -1,5 +1,5 @@
-import { suggest } from '../../base/suggest.ts'
-import { quorumOf } from '../../etcd/quorum.ts'
+import { suggest } from '#base/suggest.ts'
+import { quorumOf } from '#etcd/quorum.ts'
 
 export interface Hashes {
   revision: bigint

@@ -1,4 +1,4 @@
-import type { Node } from '../../inventory/model.ts'
+import type { Node } from '#inventory/model.ts'
 import type { ObservedFirewall, ReachedHost } from '../state.ts'
 
 /** Returns undefined if the script did not look for a firewall. */

@@ -1,4 +1,4 @@
-import { isAddress } from '../../inventory/network/address.ts'
+import { isAddress } from '#inventory/network/address.ts'
 import type { ReachedHost } from '../state.ts'
 
 /** The addresses on which etcd cannot listen, because no interface of the host has them. */

@@ -1,9 +1,10 @@
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
-import { layoutOf } from '../../deployed/layout.ts'
-import { placeIn } from '../../etcd/reported-url.ts'
-import type { Cluster, NodeName } from '../../inventory/model.ts'
-import { bytesOfIp, canonicalIp } from '../../pki/sans.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { placeIn } from '#etcd/reported-url.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { bytesOfIp, canonicalIp } from '#pki/sans.ts'
 import { isHealthy, memberList } from '../members.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '../state.ts'
 

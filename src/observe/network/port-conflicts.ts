@@ -1,5 +1,5 @@
-import { listenersOf, type Listener } from '../../inventory/network/listeners.ts'
-import type { Endpoints, Node } from '../../inventory/model.ts'
+import type { Endpoints, Node } from '#inventory/model.ts'
+import { listenersOf, type Listener } from '#inventory/network/listeners.ts'
 import type { ObservedSocket } from '../state.ts'
 
 /** The member's ports that these sockets use. */

@@ -1,16 +1,16 @@
-import { localClientAddress } from '../../inventory/network/urls.ts'
 import { once } from 'node:events'
 import { connect as connectTcp } from 'node:net'
 import type { Duplex } from 'node:stream'
 
-import { DeployError } from '../../base/errors.ts'
-import type { MemberMetrics } from '../../etcd/metrics.ts'
-import type { Connection } from '../../host/host.ts'
-import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
-import type { Certificate } from '../../pki/certificate.ts'
-import { shakeHands, type Credentials } from './tls-handshake.ts'
-import type { ObserveContext } from '../hosts.ts'
+import { DeployError } from '#base/errors.ts'
+import type { MemberMetrics } from '#etcd/metrics.ts'
+import type { Connection } from '#host/host.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
+import { localClientAddress } from '#inventory/network/urls.ts'
+import type { Certificate } from '#pki/certificate.ts'
 import { fetchMetrics } from '../fetch-metrics.ts'
+import type { ObserveContext } from '../hosts.ts'
+import { shakeHands, type Credentials } from './tls-handshake.ts'
 
 /** Facts that only a connection to the member's ports can show. */
 export interface ObservedWire {

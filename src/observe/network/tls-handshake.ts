@@ -9,8 +9,8 @@ import {
   type TLSSocket,
 } from 'node:tls'
 
-import { readCertificate, type Certificate } from '../../pki/certificate.ts'
-import type { StoredLeaf } from '../../pki/store.ts'
+import { readCertificate, type Certificate } from '#pki/certificate.ts'
+import type { StoredLeaf } from '#pki/store.ts'
 
 export type Credentials = Pick<StoredLeaf, 'certificate' | 'key'>
 

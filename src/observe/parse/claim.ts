@@ -1,6 +1,6 @@
-import { suggestAsIs } from '../../base/suggest.ts'
-import type { OperationRecord } from '../../engine/operation.ts'
-import type { Cluster } from '../../inventory/model.ts'
+import { suggestAsIs } from '#base/suggest.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import type { Cluster } from '#inventory/model.ts'
 import { claimRulesOf } from '../claim-rules.ts'
 import { parseJson, values as is } from './values.ts'
 

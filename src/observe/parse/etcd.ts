@@ -1,5 +1,5 @@
-import type { ProbeOutput } from '../../engine/playbook.ts'
-import { parseEndpointStatus, parseMemberList } from '../../etcd/etcdctl-output.ts'
+import type { ProbeOutput } from '#engine/playbook.ts'
+import { parseEndpointStatus, parseMemberList } from '#etcd/etcdctl-output.ts'
 import type { ObservedEtcd } from '../state.ts'
 import { loginIn, wantsUser } from './login.ts'
 

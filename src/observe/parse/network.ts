@@ -1,7 +1,7 @@
-import type { ProbeOutput } from '../../engine/playbook.ts'
-import { plainWord } from '../../base/plain-word.ts'
-import { isLoopback } from '../../inventory/network/urls.ts'
-import { canonicalIp } from '../../pki/sans.ts'
+import { plainWord } from '#base/plain-word.ts'
+import type { ProbeOutput } from '#engine/playbook.ts'
+import { isLoopback } from '#inventory/network/urls.ts'
+import { canonicalIp } from '#pki/sans.ts'
 import { virtualDevice } from '../certificate-addresses.ts'
 import type { ObservedAddress, OtherEtcd, ReachedHost, ObservedSocket } from '../state.ts'
 

@@ -1,4 +1,4 @@
-import { variablesOf } from '../../deployed/service/unit-lines.ts'
+import { variablesOf } from '#deployed/service/unit-lines.ts'
 import { isForEtcd } from '../foreign/service-environment.ts'
 import type { AddedToService, ObservedProcess, ObservedText, ObservedUnit } from '../state.ts'
 

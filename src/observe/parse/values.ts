@@ -1,9 +1,9 @@
 import * as z from 'zod'
 
-import { plainWord } from '../../base/plain-word.ts'
-import { reportedVersion } from '../../etcd/releases/reported-version.ts'
-import { addressProblem, listenProblem } from '../../inventory/network/address.ts'
-import { nameProblem } from '../../inventory/names.ts'
+import { plainWord } from '#base/plain-word.ts'
+import { reportedVersion } from '#etcd/releases/reported-version.ts'
+import { nameProblem } from '#inventory/names.ts'
+import { addressProblem, listenProblem } from '#inventory/network/address.ts'
 
 const matching = (pattern: RegExp) => z.string().regex(pattern)
 const without = (problemOf: (text: string) => string | undefined) =>

@@ -1,4 +1,4 @@
-import type { HostReading, Probe } from '../../engine/playbook.ts'
+import type { HostReading, Probe } from '#engine/playbook.ts'
 import { withHost, type Answer, type ReachedHost, type ObservedState } from '../state.ts'
 
 /** The probes that a playbook's steps add to the usual ones. */

@@ -1,5 +1,5 @@
-import type { Probe, ProbeOutput } from '../../engine/playbook.ts'
-import type { HostCluster } from '../../inventory/model.ts'
+import type { Probe, ProbeOutput } from '#engine/playbook.ts'
+import type { HostCluster } from '#inventory/model.ts'
 import type { ReachedHost } from '../state.ts'
 
 /** A probe that only some commands run. Its file uses `declare module` to add the parsed field to `ReachedHost`. */

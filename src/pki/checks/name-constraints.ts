@@ -1,4 +1,5 @@
 import { isIP } from 'node:net'
+
 import { sequenceIn, elements, type Element } from '../encoding/der.ts'
 import { bytesOfIp, ipOf, type Sans } from '../sans.ts'
 

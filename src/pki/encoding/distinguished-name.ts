@@ -1,4 +1,4 @@
-import type { Subject } from '../../inventory/model.ts'
+import type { Subject } from '#inventory/model.ts'
 import { hexOf, fieldsOf, elements, type Element } from './der.ts'
 
 export type DistinguishedName = Subject & { cn?: string | undefined }

@@ -1,9 +1,10 @@
 import { createHash, createHmac, hash, randomBytes } from 'node:crypto'
-import { Secret } from '../../base/secret.ts'
+
+import { Secret } from '#base/secret.ts'
 import type { KeyPair } from '../ca.ts'
 import type { Certificate } from '../certificate.ts'
-import { sequence, encode, integer, objectIdentifier } from './der.ts'
 import { readKey } from '../keys.ts'
+import { sequence, encode, integer, objectIdentifier } from './der.ts'
 import { encryptPbes2, encryptPkcs8 } from './pbes2.ts'
 
 /**

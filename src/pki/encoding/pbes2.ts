@@ -1,6 +1,7 @@
 import { createCipheriv, pbkdf2, randomBytes } from 'node:crypto'
 import { promisify } from 'node:util'
-import type { Secret } from '../../base/secret.ts'
+
+import type { Secret } from '#base/secret.ts'
 import { sequence, encode, integer, objectIdentifier } from './der.ts'
 
 /** The result of PBES2 (RFC 8018): its parameters as an AlgorithmIdentifier, and the encrypted bytes. */

@@ -1,5 +1,7 @@
 import { randomBytes, type KeyObject, type webcrypto } from 'node:crypto'
+
 import type { Name } from '@peculiar/x509'
+
 import type { DistinguishedName } from '../certificate.ts'
 import { signingAlgorithm, type SigningAlgorithm } from '../keys.ts'
 

@@ -1,10 +1,11 @@
 import type { KeyObject } from 'node:crypto'
-import { usageError } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
+
+import { usageError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
 import type { KeyPair } from '../ca.ts'
 import { matchesKey, type Certificate } from '../certificate.ts'
-import { keyPem, signingAlgorithm } from '../keys.ts'
 import { wrongPurpose } from '../checks/verify-leaf.ts'
+import { keyPem, signingAlgorithm } from '../keys.ts'
 
 /** Returns the CA of another tool, or throws if it cannot sign now. `chainProblems` checks if etcd accepts it. */
 export function foreignCa(certificates: readonly Certificate[], keyObject: KeyObject, now: Date): KeyPair {

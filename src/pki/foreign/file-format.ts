@@ -1,4 +1,4 @@
-import { usageError, type DeployError } from '../../base/errors.ts'
+import { usageError, type DeployError } from '#base/errors.ts'
 
 /** OpenSSL reads no PEM whose lines are indented, as they are in a YAML file, or end as on an old Macintosh. */
 export function withPlainLines(pem: string): string {

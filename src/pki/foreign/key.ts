@@ -1,7 +1,8 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto'
-import type { Secret } from '../../base/secret.ts'
-import { notReadable, withPlainLines } from './file-format.ts'
+
+import type { Secret } from '#base/secret.ts'
 import { wrongPassphrase } from '../wrong-passphrase.ts'
+import { notReadable, withPlainLines } from './file-format.ts'
 
 /** Reads the first PEM key, or a DER key, from another tool's file. Asks for the passphrase only if it is needed. */
 export async function readForeignKey(

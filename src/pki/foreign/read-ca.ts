@@ -1,17 +1,17 @@
 import { readFile, stat } from 'node:fs/promises'
 
-import { exitCode, usageError, DeployError } from '../../base/errors.ts'
+import { exitCode, usageError, DeployError } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
+import { withoutUtf16 } from '#base/text-file.ts'
 import type { KeyPair } from '../ca.ts'
 import { readCertificate, readCertificates, type Certificate } from '../certificate.ts'
-import { notReadable, withPlainLines } from './file-format.ts'
-import { foreignCa } from './ca.ts'
-import { readForeignKey } from './key.ts'
-import { readPkcs12 } from './read-pkcs12.ts'
-import { Secret } from '../../base/secret.ts'
-import { withoutUtf16 } from '../../base/text-file.ts'
 import { crlSignedBy } from '../revocation/crl.ts'
 import { readCrl } from '../revocation/read-crl.ts'
 import type { Revocation } from '../state.ts'
+import { foreignCa } from './ca.ts'
+import { notReadable, withPlainLines } from './file-format.ts'
+import { readForeignKey } from './key.ts'
+import { readPkcs12 } from './read-pkcs12.ts'
 
 /** The files of a CA that cfssl, openssl, easy-rsa, etcdadm, kubeadm or another program created. */
 export type CaSource = { cert: string; key: string } | { p12: string }

@@ -1,10 +1,12 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto'
+
 import type { asn1 } from 'node-forge'
-import { usageError, type DeployError } from '../../base/errors.ts'
-import type { Secret } from '../../base/secret.ts'
+
+import { usageError, type DeployError } from '#base/errors.ts'
+import type { Secret } from '#base/secret.ts'
 import { readCertificate, type Certificate } from '../certificate.ts'
-import { pkcs8 } from './key.ts'
 import { wrongPassphrase } from '../wrong-passphrase.ts'
+import { pkcs8 } from './key.ts'
 
 type Forge = typeof import('node-forge')
 

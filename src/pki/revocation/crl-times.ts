@@ -1,4 +1,4 @@
-import type { Cluster } from '../../inventory/model.ts'
+import type { Cluster } from '#inventory/model.ts'
 import type { CrlTimes } from '../store.ts'
 
 /** A CRL is valid as long as a certificate, so every renewal of certificates renews it in time. */

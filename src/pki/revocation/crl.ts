@@ -1,9 +1,9 @@
 import type { KeyPair } from '../ca.ts'
 import type { Certificate } from '../certificate.ts'
 import { integer } from '../encoding/der.ts'
+import { library, signing, wholeSeconds } from '../encoding/x509.ts'
 import { readKey } from '../keys.ts'
 import { revocationReasons, type RevocationReason } from './reasons.ts'
-import { library, signing, wholeSeconds } from '../encoding/x509.ts'
 
 interface Revoked {
   /** In hex, from any CA: etcd compares only serials, so one file must contain the revocations of all CAs. */

@@ -1,8 +1,8 @@
-import { DeployError, exitCode } from '../../base/errors.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
 import { canonicalSerial } from '../certificate.ts'
 import { hexOf, signedFields, elements, type Element } from '../encoding/der.ts'
-import { revocationReasons, type RevocationReason } from './reasons.ts'
 import type { Revocation } from '../state.ts'
+import { revocationReasons, type RevocationReason } from './reasons.ts'
 
 /** The contents of a CRL, also of a foreign one. */
 export interface Crl {

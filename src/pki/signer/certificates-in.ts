@@ -1,4 +1,4 @@
-import { withoutUtf16 } from '../../base/text-file.ts'
+import { withoutUtf16 } from '#base/text-file.ts'
 import { readCertificate, type Certificate } from '../certificate.ts'
 import { elements, encode, hexOf, sequenceIn } from '../encoding/der.ts'
 

@@ -1,8 +1,8 @@
-import { DeployError } from '../../base/errors.ts'
+import { DeployError } from '#base/errors.ts'
 import { hasSignatureOf, type Certificate } from '../certificate.ts'
 import { parserFlaws, unsupportedExtensions, unsupportedSignature } from '../checks/go-parser.ts'
-import type { LeafKind } from '../leaf.ts'
 import { addedByChain, rejectionsOf, untolerated, type Rejection, type Tolerates } from '../checks/verify-leaf.ts'
+import type { LeafKind } from '../leaf.ts'
 import { labelOf, type Requested } from './request.ts'
 
 /** What is wrong with the answer of a signer, and what to change there. */

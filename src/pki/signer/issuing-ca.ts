@@ -1,5 +1,5 @@
-import { usageError } from '../../base/errors.ts'
-import type { Signer } from '../../inventory/model.ts'
+import { usageError } from '#base/errors.ts'
+import type { Signer } from '#inventory/model.ts'
 import { hasSignatureOf, isSameCa, type Certificate } from '../certificate.ts'
 import type { StorableCa } from '../files.ts'
 import type { Authority } from '../state.ts'

@@ -1,7 +1,7 @@
 import { createHash, X509Certificate } from 'node:crypto'
 import { join } from 'node:path'
 
-import { Secret } from '../../base/secret.ts'
+import { Secret } from '#base/secret.ts'
 import { readCertificate, type Certificate } from '../certificate.ts'
 import type { Changed, Contents } from '../contents.ts'
 import { fileName, load } from '../files.ts'

@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs'
 
-import { DeployError, exitCode, usageError } from '../../base/errors.ts'
-import { withoutUtf16 } from '../../base/text-file.ts'
+import { DeployError, exitCode, usageError } from '#base/errors.ts'
+import { withoutUtf16 } from '#base/text-file.ts'
 import type { Certificate } from '../certificate.ts'
 import { certificatesIn, mostAnswerBytes } from './certificates-in.ts'
 

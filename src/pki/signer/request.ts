@@ -1,9 +1,9 @@
 import { createPublicKey } from 'node:crypto'
 
-import type { Secret } from '../../base/secret.ts'
+import type { Secret } from '#base/secret.ts'
+import { library, nameOf, signing } from '../encoding/x509.ts'
 import { keyPem, makeKey } from '../keys.ts'
 import { usagesOf, type LeafKind, type LeafRequest } from '../leaf.ts'
-import { library, nameOf, signing } from '../encoding/x509.ts'
 
 /** A certificate to get from a signer. */
 export type WantedLeaf = Omit<LeafRequest, 'notBefore'> & {

@@ -1,4 +1,4 @@
-import { DeployError } from '../../base/errors.ts'
+import { DeployError } from '#base/errors.ts'
 import type { KeyPair } from '../ca.ts'
 import { matchesKey, type Certificate } from '../certificate.ts'
 import { refuseUnfitAnswer, type AnswerCheck } from './check-answer.ts'

@@ -1,6 +1,6 @@
-import { suggest, words } from '../../base/suggest.ts'
-import type { Endpoints, Node } from '../../inventory/model.ts'
-import { sameEndpoints, wished, type Wish } from '../../inventory/move.ts'
+import { suggest, words } from '#base/suggest.ts'
+import type { Endpoints, Node } from '#inventory/model.ts'
+import { sameEndpoints, wished, type Wish } from '#inventory/move.ts'
 
 /**
  * The `change-ip` command that moves a member from its present peer URL to the one in the edited inventory. If its

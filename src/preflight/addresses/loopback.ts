@@ -1,10 +1,10 @@
-import { suggest } from '../../base/suggest.ts'
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import { isLoopback } from '../../inventory/network/urls.ts'
-import { isAddress } from '../../inventory/network/address.ts'
-import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
-import { mayBeMember } from '../../observe/members.ts'
-import { reached, type ObservedState } from '../../observe/state.ts'
+import { suggest } from '#base/suggest.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
+import { isAddress } from '#inventory/network/address.ts'
+import { isLoopback } from '#inventory/network/urls.ts'
+import { mayBeMember } from '#observe/members.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
 
 /** Also for the name that leads to a loopback address on every host. */
 export function isLoopbackHost(address: string): boolean {

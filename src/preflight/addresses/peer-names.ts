@@ -1,6 +1,6 @@
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import type { Cluster, Node } from '../../inventory/model.ts'
-import { reached, type ObservedState, type ReachedHost } from '../../observe/state.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { reached, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import { isLoopbackHost } from './loopback.ts'
 
 /**

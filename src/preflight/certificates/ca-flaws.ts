@@ -1,7 +1,7 @@
-import { DeployError } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import type { Problem } from '../../engine/problem.ts'
-import type { Rejection } from '../../pki/checks/verify-leaf.ts'
+import { DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Problem } from '#engine/problem.ts'
+import type { Rejection } from '#pki/checks/verify-leaf.ts'
 
 /** Only warns, because the members run with these certificates, and their replacement needs a managed cluster. */
 export function flawProblems(flaws: readonly Rejection[]): Problem[] {

@@ -1,9 +1,9 @@
-import { DeployError, type ErrorFacts } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import { peerPortOf, type PeerPort } from '../../desired/peer-port.ts'
-import type { Problem } from '../../engine/problem.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import type { PkiStore } from '../../pki/store.ts'
+import { DeployError, type ErrorFacts } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { peerPortOf, type PeerPort } from '#desired/peer-port.ts'
+import type { Problem } from '#engine/problem.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { PkiStore } from '#pki/store.ts'
 
 /**
  * Warns if the inventory has roles that others than members can bypass at the peer port. Without TLS, the check of the

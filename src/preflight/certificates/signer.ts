@@ -1,11 +1,11 @@
-import { DeployError, type ErrorFacts } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import type { Problem } from '../../engine/problem.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { differsFromSigner } from '../../pki/signer/differs.ts'
-import { issuingCaOf } from '../../pki/signer/issuing-ca.ts'
-import { labelOf, type WantedLeaf } from '../../pki/signer/request.ts'
-import type { PkiStore } from '../../pki/store.ts'
+import { DeployError, type ErrorFacts } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Problem } from '#engine/problem.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { differsFromSigner } from '#pki/signer/differs.ts'
+import { issuingCaOf } from '#pki/signer/issuing-ca.ts'
+import { labelOf, type WantedLeaf } from '#pki/signer/request.ts'
+import type { PkiStore } from '#pki/store.ts'
 
 /** Warns about `tls.signer` in `plan` and `up`. The `outdated` certificates work, so their replacement can wait. */
 export function signerProblems(

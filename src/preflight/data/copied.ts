@@ -1,9 +1,9 @@
-import { suggest } from '../../base/suggest.ts'
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { isAt } from '../../observe/match-members.ts'
-import { memberList } from '../../observe/members.ts'
-import { reached, type ObservedState } from '../../observe/state.ts'
+import { suggest } from '#base/suggest.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { isAt } from '#observe/match-members.ts'
+import { memberList } from '#observe/members.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
 
 /**
  * Hosts with a copy of another member's data. etcd would start with the ID of that member, so it never becomes healthy,

@@ -1,13 +1,13 @@
-import { suggest } from '../../base/suggest.ts'
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import { walDirOf } from '../../deployed/layout.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { Cluster, HostCluster, NodeName } from '../../inventory/model.ts'
-import { dataFolders } from '../../inventory/paths/data-folders.ts'
-import { hasWholeMember } from '../../observe/data/member-data.ts'
-import { isHealthy, memberList } from '../../observe/members.ts'
+import { suggest } from '#base/suggest.ts'
+import { walDirOf } from '#deployed/layout.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { dataFolders } from '#inventory/paths/data-folders.ts'
+import { hasWholeMember } from '#observe/data/member-data.ts'
+import { isHealthy, memberList } from '#observe/members.ts'
+import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { checkQuorumToReplace } from '../quorum/members.ts'
-import { reachedHosts, type ReachedHost, type ObservedState } from '../../observe/state.ts'
 
 /**
  * Whether the member serves from files that were deleted, for example by a purge of the distribution's etcd package.

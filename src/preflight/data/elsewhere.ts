@@ -1,11 +1,11 @@
-import { suggest, words } from '../../base/suggest.ts'
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { Cluster, HostCluster, NodeName } from '../../inventory/model.ts'
-import { ownPathKey, pathKey } from '../../inventory/paths/path-key.ts'
-import { hasWholeMember } from '../../observe/data/member-data.ts'
-import { pathsInUse, type PathsInUse } from '../../observe/foreign/ownership.ts'
-import { reachedHosts, type ReachedHost, type ObservedState } from '../../observe/state.ts'
+import { suggest, words } from '#base/suggest.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { ownPathKey, pathKey } from '#inventory/paths/path-key.ts'
+import { hasWholeMember } from '#observe/data/member-data.ts'
+import { pathsInUse, type PathsInUse } from '#observe/foreign/ownership.ts'
+import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 
 type DataPaths = Pick<PathsInUse, 'data' | 'wal'>
 

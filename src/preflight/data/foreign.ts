@@ -1,13 +1,13 @@
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import { layoutOf } from '../../deployed/layout.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { Cluster, HostCluster, NodeName } from '../../inventory/model.ts'
-import { pathKey } from '../../inventory/paths/path-key.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { pathKey } from '#inventory/paths/path-key.ts'
+import { checkConverted, heldData, nameOf } from '#observe/foreign/held-data.ts'
+import { dataOwnershipOf, otherOwnerOf } from '#observe/foreign/ownership.ts'
+import { checkForeignTraces } from '#observe/foreign/traces.ts'
+import type { ReachedHost } from '#observe/state.ts'
 import { checkDataPathsOn } from './elsewhere.ts'
-import { checkForeignTraces } from '../../observe/foreign/traces.ts'
-import { dataOwnershipOf, otherOwnerOf } from '../../observe/foreign/ownership.ts'
-import { checkConverted, heldData, nameOf } from '../../observe/foreign/held-data.ts'
-import type { ReachedHost } from '../../observe/state.ts'
 
 /**
  * Reasons not to stop a member or rename its data: it may belong to another cluster. `clusterId`: the ID that etcd gave

@@ -1,12 +1,12 @@
-import { suggest } from '../../base/suggest.ts'
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import { quorumOf } from '../../etcd/quorum.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { Cluster, HostCluster, NodeName } from '../../inventory/model.ts'
-import { hasMemberData } from '../../observe/data/member-data.ts'
-import { hasQuorum, isHealthy } from '../../observe/members.ts'
-import { reached, reachedHosts, type ReachedHost, type ObservedState } from '../../observe/state.ts'
-import { archivedDataOf } from '../../observe/data/archived-data.ts'
+import { suggest } from '#base/suggest.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import { quorumOf } from '#etcd/quorum.ts'
+import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { archivedDataOf } from '#observe/data/archived-data.ts'
+import { hasMemberData } from '#observe/data/member-data.ts'
+import { hasQuorum, isHealthy } from '#observe/members.ts'
+import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 
 /**
  * Names an unmounted file system as the most likely cause, then an interrupted `down`. `waiting`: stopped members that

@@ -1,13 +1,13 @@
-import { suggest } from '../../base/suggest.ts'
-import { quorumOf } from '../../etcd/quorum.ts'
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import { layoutOf } from '../../deployed/layout.ts'
-import { atLeast } from '../../etcd/releases/versions.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
-import { hasMemberData } from '../../observe/data/member-data.ts'
-import { isHealthy, mayBeMember, memberList } from '../../observe/members.ts'
-import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { suggest } from '#base/suggest.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import { quorumOf } from '#etcd/quorum.ts'
+import { atLeast } from '#etcd/releases/versions.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { hasMemberData } from '#observe/data/member-data.ts'
+import { isHealthy, mayBeMember, memberList } from '#observe/members.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 
 /**
  * Reasons not to add an unlisted node now: `member add` would replace data that may be newer than the cluster's. A

@@ -1,8 +1,8 @@
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { Cluster, NodeName } from '../../inventory/model.ts'
-import { dataOwnershipOf } from '../../observe/foreign/ownership.ts'
-import { reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { dataOwnershipOf } from '#observe/foreign/ownership.ts'
+import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
 
 /**
  * Reasons not to rename the data in our data directory: nothing shows that it belongs to this cluster. An etcd that is

@@ -1,11 +1,12 @@
-import { DeployError, type ErrorFacts } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import type { Cluster, Node } from '../../inventory/model.ts'
-import { isSamePlace, type EndedMember } from '../../pki/state.ts'
-import type { PkiStore } from '../../pki/store.ts'
+import { DeployError, type ErrorFacts } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { ClusterRecords } from '#pki/cluster-records.ts'
+import { isSamePlace, type EndedMember } from '#pki/state.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { disableOwn } from './pending-cleanup.ts'
-import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
 
 /**
  * A member of an ended cluster may still run. `status` recognises this warning by its class and replaces it with the
@@ -34,7 +35,7 @@ export function endedProblems(cluster: Cluster, store: PkiStore | undefined, obs
 
 /** Members of ended clusters, except those on hosts of `nodes`. */
 export function endedMembersOf({ nodes }: Pick<Cluster, 'nodes'>, store: PkiStore | undefined): EndedMember[] {
-  return (store?.ended ?? []).filter((member) => !nodes.some((node) => isSamePlace(node, member)))
+  return (store?.records.ended ?? []).filter((member) => !nodes.some((node) => isSamePlace(node, member)))
 }
 
 type Activity = 'may still run' | 'still runs' | 'still serves clients'
@@ -104,7 +105,10 @@ export function returnedNodes({ nodes }: Cluster, observed: ObservedState, store
 }
 
 /** Returns undefined until another cluster has been formed: until then, `up` may start the ended one again. */
-export function endedCluster({ formed, closed }: PkiStore, clusterId: string): PkiStore['closed'][number] | undefined {
+export function endedCluster(
+  { records: { formed, closed } }: PkiStore,
+  clusterId: string,
+): ClusterRecords['closed'][number] | undefined {
   if (formed === undefined || formed.clusterId === clusterId) return undefined
   return closed.find((each) => each.clusterId === clusterId)
 }

@@ -1,9 +1,9 @@
-import { warningOn, type Problem } from '../../engine/problem.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { isLeaderless, memberList } from '../../observe/members.ts'
-import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import { isSamePlace } from '../../pki/state.ts'
-import type { PkiStore } from '../../pki/store.ts'
+import { warningOn, type Problem } from '#engine/problem.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { isLeaderless, memberList } from '#observe/members.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { isSamePlace } from '#pki/state.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { recoverAdvice } from '../quorum/lost.ts'
 
 /**
@@ -13,7 +13,7 @@ import { recoverAdvice } from '../quorum/lost.ts'
 export function leftOutMembers(cluster: Cluster, store: PkiStore | undefined, observed: ObservedState): Problem[] {
   const waits = reachedHosts(observed).some(([, on]) => isLeaderless(on))
   if (!waits || memberList(observed) !== undefined) return []
-  const members = store?.formed?.members ?? []
+  const members = store?.records.formed?.members ?? []
   const missing = members.filter((member) => !cluster.nodes.some((node) => isSamePlace(node, member)))
   if (missing.length === 0) return []
   const names = missing.map(({ name }) => name)

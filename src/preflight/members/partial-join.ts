@@ -1,7 +1,7 @@
-import { suggest } from '../../base/suggest.ts'
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import type { MemberEntry } from '../../etcd/etcdctl-output.ts'
-import type { NodeName } from '../../inventory/model.ts'
+import { suggest } from '#base/suggest.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import type { NodeName } from '#inventory/model.ts'
 
 /** Whether the member was added, but has never been a running voter. */
 export function isHalfJoined({ isLearner, name }: MemberEntry): boolean {

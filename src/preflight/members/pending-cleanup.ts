@@ -1,12 +1,12 @@
-import { suggest } from '../../base/suggest.ts'
-import { warningOn, type Problem } from '../../engine/problem.ts'
-import { layoutOf } from '../../deployed/layout.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { Cluster, HostCluster } from '../../inventory/model.ts'
-import type { Left } from '../../pki/state.ts'
-import type { ObservedState } from '../../observe/state.ts'
-import { isRemoved } from '../../observe/members.ts'
-import { loginLayoutOf, needsPassword } from '../../deployed/login/layout.ts'
+import { suggest } from '#base/suggest.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { loginLayoutOf, needsPassword } from '#deployed/login/layout.ts'
+import { warningOn, type Problem } from '#engine/problem.ts'
+import type { Cluster, HostCluster } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { isRemoved } from '#observe/members.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { Left } from '#pki/state.ts'
 
 /** Hosts that were unreachable when their members were removed, and still need a cleanup. */
 export function leftProblems(cluster: Cluster, left: readonly Left[], observed: ObservedState): Problem[] {

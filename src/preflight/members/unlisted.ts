@@ -1,11 +1,11 @@
-import { suggest } from '../../base/suggest.ts'
-import { quorumOf } from '../../etcd/quorum.ts'
-import type { MemberEntry } from '../../etcd/etcdctl-output.ts'
-import { placeIn } from '../../etcd/reported-url.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { nodeEntry } from '../../inventory/source/node-entry.ts'
-import { isHealthy, matchedMembers, memberList, nameOf } from '../../observe/members.ts'
-import { reached, type ObservedState } from '../../observe/state.ts'
+import { suggest } from '#base/suggest.ts'
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import { quorumOf } from '#etcd/quorum.ts'
+import { placeIn } from '#etcd/reported-url.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { nodeEntry } from '#inventory/source/node-entry.ts'
+import { isHealthy, matchedMembers, memberList, nameOf } from '#observe/members.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
 
 export type UnlistedMember = MemberEntry
 

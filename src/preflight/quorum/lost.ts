@@ -1,5 +1,5 @@
-import { suggest } from '../../base/suggest.ts'
-import type { NodeName } from '../../inventory/model.ts'
+import { suggest } from '#base/suggest.ts'
+import type { NodeName } from '#inventory/model.ts'
 
 /** The advice if these hosts are permanently lost, and too few members are left for a quorum. */
 export function recoverAdvice(lost: readonly NodeName[]): string {

@@ -1,13 +1,13 @@
-import { suggest } from '../../base/suggest.ts'
-import { mayAdd, mayRemove, quorumOf, type Verdict } from '../../etcd/quorum.ts'
-import { recoverAdvice } from './lost.ts'
-import { refusalOn, type Problem } from '../../engine/problem.ts'
-import type { Cluster, NodeName } from '../../inventory/model.ts'
-import { withoutNode } from '../../inventory/without-node.ts'
-import { memberList, nameOf, voters } from '../../observe/members.ts'
+import { suggest } from '#base/suggest.ts'
+import type { RemovedMember } from '#desired/state.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
+import { mayAdd, mayRemove, quorumOf, type Verdict } from '#etcd/quorum.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { withoutNode } from '#inventory/without-node.ts'
+import { memberList, nameOf, voters } from '#observe/members.ts'
+import type { ObservedState } from '#observe/state.ts'
 import { mayBeLost } from '../lost-host.ts'
-import type { ObservedState } from '../../observe/state.ts'
-import type { RemovedMember } from '../../desired/state.ts'
+import { recoverAdvice } from './lost.ts'
 
 export function checkQuorumToAdd(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
   const all = voters(withoutNode(cluster, name), observed)

@@ -1,12 +1,12 @@
-import { suggest } from '../../base/suggest.ts'
-import { mayTakeDown, type Verdict } from '../../etcd/quorum.ts'
-import { exitCode, type Headline } from '../../base/errors.ts'
-import type { Change } from '../../engine/playbook.ts'
-import { errorOn, refusal, type Problem } from '../../engine/problem.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { activeAlarms } from '../../observe/active-alarms.ts'
-import { isHealthy, learners, voters } from '../../observe/members.ts'
-import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { exitCode, type Headline } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Change } from '#engine/playbook.ts'
+import { errorOn, refusal, type Problem } from '#engine/problem.ts'
+import { mayTakeDown, type Verdict } from '#etcd/quorum.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { activeAlarms } from '#observe/active-alarms.ts'
+import { isHealthy, learners, voters } from '#observe/members.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 
 /** Refuses a change that would stop a member which the quorum needs. */
 export function guard(

@@ -1,9 +1,9 @@
-import { suggest } from '../../base/suggest.ts'
-import { quorumOf } from '../../etcd/quorum.ts'
-import { refusal, type Problem } from '../../engine/problem.ts'
-import type { Cluster, NodeName } from '../../inventory/model.ts'
-import { memberHost, voters } from '../../observe/members.ts'
-import { reached, type ObservedState } from '../../observe/state.ts'
+import { suggest } from '#base/suggest.ts'
+import { refusal, type Problem } from '#engine/problem.ts'
+import { quorumOf } from '#etcd/quorum.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { memberHost, voters } from '#observe/members.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
 
 /** Members that start without a quorum would only wait for the others. */
 export function checkStartQuorum(cluster: Cluster, observed: ObservedState, targets: ReadonlySet<NodeName>): Problem[] {

@@ -1,5 +1,5 @@
-import { isSince } from '../../etcd/settings/flags.ts'
-import { atLeast, compareVersions } from '../../etcd/releases/versions.ts'
+import { atLeast, compareVersions } from '#etcd/releases/versions.ts'
+import { isSince } from '#etcd/settings/flags.ts'
 
 export interface Advisory {
   /** A CVE, a GitHub advisory, or the number of an issue or pull request of etcd. */

@@ -1,8 +1,8 @@
-import { DeployError } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import type { Problem } from '../../engine/problem.ts'
-import { isSince } from '../../etcd/settings/flags.ts'
-import type { Auth, AuthUser } from '../../inventory/model.ts'
+import { DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Problem } from '#engine/problem.ts'
+import { isSince } from '#etcd/settings/flags.ts'
+import type { Auth, AuthUser } from '#inventory/model.ts'
 
 /** Warns of the declared users whose programs work with the release `from`, but may not with `to`. */
 export function lockoutProblems(auth: Auth | undefined, from: string, to: string): Problem[] {

@@ -1,10 +1,10 @@
-import { suggest } from '../../base/suggest.ts'
-import type { Problem } from '../../engine/problem.ts'
-import { DeployError } from '../../base/errors.ts'
+import { DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Problem } from '#engine/problem.ts'
+import { compareVersions, sameSeries } from '#etcd/releases/versions.ts'
+import type { Auth } from '#inventory/model.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { advisoriesOf } from './advisories.ts'
-import { compareVersions, sameSeries } from '../../etcd/releases/versions.ts'
-import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import type { Auth } from '../../inventory/model.ts'
 import { lockoutProblems } from './lockouts.ts'
 
 /** Warns once about each desired or running release that has advisories. */

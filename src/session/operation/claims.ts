@@ -1,7 +1,7 @@
-import { refusedError } from '../../base/errors.ts'
-import { finishCommand, type OperationRecord } from '../../engine/operation.ts'
-import type { ObservedState } from '../../observe/state.ts'
-import { originOf, waysOut } from '../../preflight/unfinished.ts'
+import { refusedError } from '#base/errors.ts'
+import { finishCommand, type OperationRecord } from '#engine/operation.ts'
+import type { ObservedState } from '#observe/state.ts'
+import { originOf, waysOut } from '#preflight/unfinished.ts'
 
 /** The command line does not repeat the claim. `lacks` describes the values that its command does not show. */
 export interface Unconfirmed {

@@ -1,12 +1,12 @@
-import type { Intent } from '../../engine/intent.ts'
-import { finishCommand, type OperationRecord } from '../../engine/operation.ts'
-import { layoutOf } from '../../deployed/layout.ts'
-import type { NodeName, SshTarget } from '../../inventory/model.ts'
+import { administratorAtHost } from '#base/own-user.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { Intent } from '#engine/intent.ts'
+import { traitsOf } from '#engine/operation-traits.ts'
+import { finishCommand, type OperationRecord } from '#engine/operation.ts'
+import type { NodeName, SshTarget } from '#inventory/model.ts'
 import type { LocalCluster } from '../load-cluster.ts'
 import type { Session } from '../session.ts'
 import { movesRecorded, reachedAt } from './recorded-places.ts'
-import { administratorAtHost } from '../../base/own-user.ts'
-import { traitsOf } from '../../engine/operation-traits.ts'
 
 export interface PauseOptions {
   continue?: true

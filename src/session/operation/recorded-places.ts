@@ -1,8 +1,8 @@
-import type { OperationRecord } from '../../engine/operation.ts'
-import type { Cluster, NodeName, SshTarget, Endpoints } from '../../inventory/model.ts'
-import { placesOf, type Move } from '../../inventory/move.ts'
-import { memberOfNode } from '../../observe/members.ts'
-import type { ObservedState } from '../../observe/state.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import type { Cluster, NodeName, SshTarget, Endpoints } from '#inventory/model.ts'
+import { placesOf, type Move } from '#inventory/move.ts'
+import { memberOfNode } from '#observe/members.ts'
+import type { ObservedState } from '#observe/state.ts'
 
 /** Reads the old and new addresses from a record. The inventory may contain only the new ones. */
 export function movesRecorded({ args }: Pick<OperationRecord, 'args'>): Move[] {

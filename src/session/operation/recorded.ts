@@ -1,9 +1,9 @@
-import { suggest } from '../../base/suggest.ts'
-import { finishCommand, type OperationRecord } from '../../engine/operation.ts'
-import type { EtcdStage } from '../../desired/state.ts'
-import type { Cluster, NodeName } from '../../inventory/model.ts'
-import { mayBeLost } from '../../preflight/lost-host.ts'
-import { reached, reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
+import { suggest } from '#base/suggest.ts'
+import type { EtcdStage } from '#desired/state.ts'
+import { finishCommand, type OperationRecord } from '#engine/operation.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { reached, reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
+import { mayBeLost } from '#preflight/lost-host.ts'
 import type { ClusterChange } from '../stages/cluster-change.ts'
 
 /** Describes an unfinished operation to other commands, from its record. */

@@ -1,6 +1,6 @@
-import type { OperationRecord } from '../../engine/operation.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import type { ObservedState } from '../../observe/state.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ObservedState } from '#observe/state.ts'
 import { operationKinds } from '../feature.ts'
 import { finishLine, type KnownOperation, type Progress, type RecordedOperation } from './recorded.ts'
 

@@ -1,15 +1,15 @@
 import { join } from 'node:path'
 
-import { usageError } from '../../base/errors.ts'
-import type { Emit } from '../../engine/events.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { hasQuorum } from '../../observe/members.ts'
-import { observeHosts } from '../../observe/hosts.ts'
-import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import { msLeft, sinceOf, type Since } from '../../ui/time-left.ts'
-import { secondsText } from '../../ui/units.ts'
+import { usageError } from '#base/errors.ts'
+import type { Emit } from '#engine/events.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { observeHosts } from '#observe/hosts.ts'
+import { hasQuorum } from '#observe/members.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { takeSnapshot } from '#snapshots/take.ts'
+import { msLeft, sinceOf, type Since } from '#ui/time-left.ts'
+import { secondsText } from '#ui/units.ts'
 import { features } from '../feature.ts'
-import { takeSnapshot } from '../../snapshots/take.ts'
 import type { Session } from '../session.ts'
 
 export interface BeforeChange {
@@ -59,7 +59,7 @@ export async function backUpOnHosts(before: BeforeChange, observed: ObservedStat
   const { insteadOfSnapshot } = features().find((feature) => feature.insteadOfSnapshot !== undefined) ?? {}
   if (cluster.backup !== undefined && before.hasNoBackups !== true && insteadOfSnapshot !== undefined)
     return insteadOfSnapshot(before, observed)
-  await (await import('../../snapshots/keep-on-host.ts')).keepOnHost(before, observed, snapshotName(cluster))
+  await (await import('#snapshots/keep-on-host.ts')).keepOnHost(before, observed, snapshotName(cluster))
   return undefined
 }
 

@@ -1,12 +1,12 @@
-import type { DesiredState, EtcdStage } from '../../desired/state.ts'
-import { narrow, nextWave, stageAt } from '../../engine/plan.ts'
-import type { Problem } from '../../engine/problem.ts'
-import { areAllHealthy } from '../../observe/all-healthy.ts'
-import { quorumOf } from '../../etcd/quorum.ts'
-import type { ObservedState } from '../../observe/state.ts'
-import type { ClusterProvider } from './etcd-provider.ts'
+import type { DesiredState, EtcdStage } from '#desired/state.ts'
+import { narrow, nextWave, stageAt } from '#engine/plan.ts'
+import type { Problem } from '#engine/problem.ts'
+import { quorumOf } from '#etcd/quorum.ts'
+import { areAllHealthy } from '#observe/all-healthy.ts'
+import type { ObservedState } from '#observe/state.ts'
 import type { ChangeOptions } from '../options.ts'
 import type { Session } from '../session.ts'
+import type { ClusterProvider } from './etcd-provider.ts'
 
 /**
  * In a cluster that can spare no member, asks about the downtime of a later restart before the first change. If a

@@ -1,9 +1,9 @@
-import { newerFiles, newerText } from '../../observe/foreign/newer-files.ts'
-import type { ClusterProvider } from './etcd-provider.ts'
-import type { EtcdStep } from '../../desired/state.ts'
-import type { ObservedState } from '../../observe/state.ts'
+import type { EtcdStep } from '#desired/state.ts'
+import { newerFiles, newerText } from '#observe/foreign/newer-files.ts'
+import type { ObservedState } from '#observe/state.ts'
 import { notConfirmed } from '../confirm.ts'
 import type { Session } from '../session.ts'
+import type { ClusterProvider } from './etcd-provider.ts'
 
 type Stages = readonly { steps: readonly Pick<EtcdStep, 'inputs'>[] }[]
 type Asking = Pick<Session, 'cluster' | 'ask' | 'emit' | 'on'>

@@ -1,34 +1,34 @@
 import { randomBytes } from 'node:crypto'
 
-import type { HostReading, Probe, Preparation, Provider } from '../../engine/playbook.ts'
-import type { Problem } from '../../engine/problem.ts'
-import { needsPassword } from '../../deployed/login/layout.ts'
-import { guard } from '../../preflight/quorum/restart.ts'
-import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { Cluster, NodeName, Node } from '../../inventory/model.ts'
-import { withoutNode } from '../../inventory/without-node.ts'
-import type { Secret } from '../../base/secret.ts'
-import type { Left } from '../../pki/state.ts'
-import type { PkiStore } from '../../pki/store.ts'
-import { ClusterPki } from '../../desired/cluster-pki.ts'
-import { bringBinaries, type BroughtBinaries } from '../../desired/fetch-binaries.ts'
-import { etcdProbe, hostProbe, peersProbe } from '../../observe/probe/host.ts'
-import { asFound } from '../../observe/foreign/as-found.ts'
-import { readHost } from '../../observe/parse/host.ts'
-import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import type { ClusterChange, ProviderOptions } from './cluster-change.ts'
+import type { Secret } from '#base/secret.ts'
+import { needsPassword } from '#deployed/login/layout.ts'
+import { desiredMembers } from '#desired/build-members.ts'
+import { ClusterPki } from '#desired/cluster-pki.ts'
+import { bringBinaries, type BroughtBinaries } from '#desired/fetch-binaries.ts'
+import type { StageTarget, DesiredState, EtcdChange } from '#desired/state.ts'
+import type { HostReading, Probe, Preparation, Provider } from '#engine/playbook.ts'
+import type { Problem } from '#engine/problem.ts'
+import type { Cluster, NodeName, Node } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { withoutNode } from '#inventory/without-node.ts'
+import { asFound } from '#observe/foreign/as-found.ts'
+import { readHost } from '#observe/parse/host.ts'
+import { etcdProbe, hostProbe, peersProbe } from '#observe/probe/host.ts'
+import type { ParsedProbe } from '#observe/probe/parsed.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { Left } from '#pki/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { peerPortProblems } from '#preflight/certificates/peer-port.ts'
+import { signerProblems } from '#preflight/certificates/signer.ts'
+import { expiredCaProblems, validityProblems } from '#preflight/certificates/validity.ts'
+import { guard } from '#preflight/quorum/restart.ts'
+import type { StoredState } from '#state/state.ts'
+import { additionsOfFeatures } from '../inside-etcd.ts'
 import type { Session } from '../session.ts'
+import type { ClusterChange, ProviderOptions } from './cluster-change.ts'
 import { clusterProblems, isNarrowedUp, withoutRemoved } from './cluster-problems.ts'
 import { fittingFormation } from './fitting-formation.ts'
-import { additionsOfFeatures } from '../inside-etcd.ts'
-import type { StageTarget, DesiredState, EtcdChange } from '../../desired/state.ts'
-import { desiredMembers } from '../../desired/build-members.ts'
-import { expiredCaProblems, validityProblems } from '../../preflight/certificates/validity.ts'
-import { peerPortProblems } from '../../preflight/certificates/peer-port.ts'
-import type { StoredState } from '../../state/state.ts'
 import { readSecrets } from './step-inputs.ts'
-import type { ParsedProbe } from '../../observe/probe/parsed.ts'
-import { signerProblems } from '../../preflight/certificates/signer.ts'
 
 export type ClusterProvider = Provider<DesiredState, ObservedState, StageTarget>
 
@@ -63,7 +63,7 @@ export class EtcdProvider implements ClusterProvider {
     // Without `pki/`, certificates must be issued.
     this.certainToChange = store === undefined || options.isCertain === true
     this.#store = store
-    this.#recorded = { isFormed: store?.formed !== undefined, left: store?.left ?? [] }
+    this.#recorded = { isFormed: store?.records.formed !== undefined, left: store?.records.left ?? [] }
   }
 
   readonly probes = (host: string, when: 'before changes' | 'during changes' = 'before changes'): Probe[] => {
@@ -232,7 +232,7 @@ export async function openProvider(session: Session, change: ProviderWishes = {}
     reveal: session.reveal,
     login:
       needsPassword(cluster) && change.may !== 'restart'
-        ? (await import('../../login/desired-login.ts')).desiredLogin(session, {
+        ? (await import('#login/desired-login.ts')).desiredLogin(session, {
             isRestore: change.restores !== undefined,
           })
         : undefined,

@@ -1,16 +1,16 @@
-import type { Formation } from '../../desired/formation.ts'
-import { concerns, type Problem } from '../../engine/problem.ts'
-import { combineErrors } from '../../base/errors.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { targetProblems } from '../../observe/identity.ts'
-import type { ObservedState } from '../../observe/state.ts'
-import type { PkiStore } from '../../pki/store.ts'
-import { decideFormation } from '../../preflight/bootstrap-state.ts'
-import { checkCrlMatch } from '../../preflight/certificates/crl-match.ts'
-import { checkEndedMembers } from '../../preflight/members/ended.ts'
-import { membershipProblems, versionProblems } from '../../preflight/members/membership.ts'
-import { notFormed } from '../../preflight/not-bootstrapped.ts'
-import { checkPkiMatch } from '../../preflight/certificates/pki-match.ts'
+import { combineErrors } from '#base/errors.ts'
+import type { Formation } from '#desired/formation.ts'
+import { concerns, type Problem } from '#engine/problem.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { targetProblems } from '#observe/identity.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { decideFormation } from '#preflight/bootstrap-state.ts'
+import { checkCrlMatch } from '#preflight/certificates/crl-match.ts'
+import { checkPkiMatch } from '#preflight/certificates/pki-match.ts'
+import { checkEndedMembers } from '#preflight/members/ended.ts'
+import { membershipProblems, versionProblems } from '#preflight/members/membership.ts'
+import { notFormed } from '#preflight/not-bootstrapped.ts'
 import type { ProviderOptions } from './cluster-change.ts'
 import { isNarrowedUp } from './cluster-problems.ts'
 
@@ -28,7 +28,7 @@ export async function fittingFormation(
   const foreign = [...checkPkiMatch(cluster, observed, store), ...checkEndedMembers(observed, store)]
   const others = foreign.length > 0 ? foreign : await checkCrlMatch(cluster, observed, store)
   if (others.length > 0) throw doNotFit('hosts', others)
-  const decided = decideFormation(cluster, observed, store?.formed, freshToken, joins, on)
+  const decided = decideFormation(cluster, observed, store?.records.formed, freshToken, joins, on)
   if ('refused' in decided) throw doNotFit('hosts', decided.refused)
   const { formation } = decided
   const check = formation.kind === 'formed' ? membershipProblems : versionProblems

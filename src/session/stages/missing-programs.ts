@@ -1,10 +1,10 @@
-import { shellFile } from '../../base/shell-file.ts'
-import { bringBinaries } from '../../desired/fetch-binaries.ts'
-import { hostOf } from '../../engine/observe.ts'
-import { runScript } from '../../engine/run-script.ts'
-import { layoutOf } from '../../deployed/layout.ts'
-import type { FilePut } from '../../host/host.ts'
-import { architectureOf } from '../../observe/parse/host.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { bringBinaries } from '#desired/fetch-binaries.ts'
+import { hostOf } from '#engine/observe.ts'
+import { runScript } from '#engine/run-script.ts'
+import type { FilePut } from '#host/host.ts'
+import { architectureOf } from '#observe/parse/host.ts'
 import type { Session } from '../session.ts'
 
 /** Returns the binaries to upload into `folder` for a throwaway etcd, if the host lacks the inventory's release. */

@@ -1,10 +1,10 @@
-import { takeLocks } from '../../engine/locks.ts'
-import { observe } from '../../engine/observe.ts'
-import { refuse } from '../../engine/refuse.ts'
-import type { ObservedState } from '../../observe/state.ts'
+import { takeLocks } from '#engine/locks.ts'
+import { observe } from '#engine/observe.ts'
+import { refuse } from '#engine/refuse.ts'
+import type { ObservedState } from '#observe/state.ts'
+import { contextOf, type Session } from '../session.ts'
 import { openProvider, type ProviderWishes, type EtcdProvider } from './etcd-provider.ts'
 import { noInputs } from './step-inputs.ts'
-import { contextOf, type Session } from '../session.ts'
 
 /**
  * Makes the checks of a run before the command writes anything, such as a snapshot or an edit of the inventory. Reads

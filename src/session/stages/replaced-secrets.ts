@@ -1,9 +1,9 @@
 import { basename } from 'node:path'
 
-import { refusedError } from '../../base/errors.ts'
-import type { Secret } from '../../base/secret.ts'
+import { refusedError } from '#base/errors.ts'
+import type { Secret } from '#base/secret.ts'
+import { addToHistory, replacementOf } from '#login/password-history.ts'
 import { confirmedOr } from '../confirm.ts'
-import { addToHistory, replacementOf } from '../../login/password-history.ts'
 import type { Session } from '../session.ts'
 
 /** The secrets of features, by their paths on the hosts. */

@@ -1,21 +1,21 @@
+import { membersToRecord } from '#desired/recorded-members.ts'
+import type { EtcdStage } from '#desired/state.ts'
+import type { Intent } from '#engine/intent.ts'
+import type { Outcome, RunContext } from '#engine/run-context.ts'
+import type { Node } from '#inventory/model.ts'
+import type { ObservedState } from '#observe/state.ts'
+import { waysOut } from '#preflight/unfinished.ts'
 import { recordApplied } from '../applied.ts'
-import { askingBeforeDowntime } from './ask-before-downtime.ts'
-import { recordSecrets } from './replaced-secrets.ts'
-import { inputsOf, readSecrets, withOptionalFiles, withReadableSecrets } from './step-inputs.ts'
-import { askingBeforeOlderFiles } from './ask-before-older-files.ts'
-import type { Intent } from '../../engine/intent.ts'
-import { applyStages } from './apply.ts'
-import type { Outcome, RunContext } from '../../engine/run-context.ts'
-import type { ObservedState } from '../../observe/state.ts'
-import type { EtcdStage } from '../../desired/state.ts'
-import type { Node } from '../../inventory/model.ts'
-import type { ClusterChange } from './cluster-change.ts'
-import { openProvider } from './etcd-provider.ts'
-import { waysOut } from '../../preflight/unfinished.ts'
+import { unreachable } from '../connect.ts'
 import type { ChangeOptions } from '../options.ts'
 import type { Session } from '../session.ts'
-import { unreachable } from '../connect.ts'
-import { membersToRecord } from '../../desired/recorded-members.ts'
+import { applyStages } from './apply.ts'
+import { askingBeforeDowntime } from './ask-before-downtime.ts'
+import { askingBeforeOlderFiles } from './ask-before-older-files.ts'
+import type { ClusterChange } from './cluster-change.ts'
+import { openProvider } from './etcd-provider.ts'
+import { recordSecrets } from './replaced-secrets.ts'
+import { inputsOf, readSecrets, withOptionalFiles, withReadableSecrets } from './step-inputs.ts'
 
 export interface Running extends ClusterChange, Pick<RunContext, 'atPause'> {
   intent?: Intent
@@ -66,11 +66,12 @@ async function recordMembers(
   { may, renewal }: ClusterChange,
 ): Promise<void> {
   const store = await state.openPki().catch(() => undefined)
-  if (store?.formed === undefined) return
-  const members = membersToRecord(cluster, observed, store.formed.members)
+  if (store?.records.formed === undefined) return
+  const members = membersToRecord(cluster, observed, store.records.formed.members)
   // Controllers with their own logins would store a new shared state in turns.
-  const isSame = withoutLogins(members) === withoutLogins(store.formed.members ?? []) && store.ended.length === 0
-  if (cluster.state === undefined || !isSame) await store.recordMembers(members).catch(() => {})
+  const isSame =
+    withoutLogins(members) === withoutLogins(store.records.formed.members ?? []) && store.records.ended.length === 0
+  if (cluster.state === undefined || !isSame) await store.records.recordMembers(members).catch(() => {})
   if (may !== 'restart' && renewal?.lastThird !== true) await recordApplied(store, cluster).catch(() => {})
 }
 

@@ -1,9 +1,9 @@
-import { asWarnings, refusal, type Problem } from '../../engine/problem.ts'
-import type { ObserveContext } from '../../observe/hosts.ts'
-import { compareHashes, hasDifferences, type Integrity } from '../../observe/integrity/compare-hashes.ts'
-import { readHashes } from '../../observe/integrity/read-hashes.ts'
-import type { ObservedState } from '../../observe/state.ts'
-import { hashesText } from '../../observe/integrity/hashes-text.ts'
+import { asWarnings, refusal, type Problem } from '#engine/problem.ts'
+import type { ObserveContext } from '#observe/hosts.ts'
+import { compareHashes, hasDifferences, type Integrity } from '#observe/integrity/compare-hashes.ts'
+import { hashesText } from '#observe/integrity/hashes-text.ts'
+import { readHashes } from '#observe/integrity/read-hashes.ts'
+import type { ObservedState } from '#observe/state.ts'
 
 /** Refuses a change if the data of the members differs. A member that cannot be compared causes a warning. */
 export async function checkSameData(context: ObserveContext, observed: ObservedState): Promise<Problem[]> {

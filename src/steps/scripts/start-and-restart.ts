@@ -1,4 +1,4 @@
-import { shellFile } from '../../base/shell-file.ts'
+import { shellFile } from '#base/shell-file.ts'
 
 export const archiveEmptyLog = shellFile(import.meta.url, './archive-empty-log.sh')
 export const startMember = shellFile(import.meta.url, './start-member.sh')

@@ -1,9 +1,9 @@
-import type { ErrorFacts } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import { scriptFailure } from '../../engine/script-failure.ts'
-import { diagnose, type Diagnosis } from '../../deployed/service/diagnosis.ts'
-import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
-import { addressOf } from '../../observe/network/peer-connections.ts'
+import type { ErrorFacts } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { diagnose, type Diagnosis } from '#deployed/service/diagnosis.ts'
+import { scriptFailure } from '#engine/script-failure.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
+import { addressOf } from '#observe/network/peer-connections.ts'
 
 /** Converts the output of report.sh into an error. */
 export function memberFailure(

@@ -1,4 +1,4 @@
-import type { RunEvent } from '../../engine/events.ts'
+import type { RunEvent } from '#engine/events.ts'
 import { phraseOf } from '../phrases.ts'
 import { sinceOf } from '../time-left.ts'
 import type { Block, Line, Row } from './block.ts'

@@ -1,4 +1,4 @@
-import { suggestionsIn } from '../../base/suggest.ts'
+import { suggestionsIn } from '#base/suggest.ts'
 import { adviceLines, pad, remarkLine, widthOf, wrap } from '../text.ts'
 import { msLeft } from '../time-left.ts'
 import { countText, amountText, durationText, secondsText } from '../units.ts'

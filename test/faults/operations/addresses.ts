@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { addressesNow, otherOf } from '../../integration/support/addresses-now.ts'
 import { setAddresses } from '../../lab/addresses.ts'
 import { hostOutput } from '../../lab/lab.ts'

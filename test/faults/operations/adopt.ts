@@ -1,5 +1,6 @@
 import { globSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expectDone } from '../../integration/support/run-events.ts'
 import type { Site } from '../../integration/support/site.ts'
 import { hostOutput } from '../../lab/lab.ts'

@@ -1,5 +1,7 @@
 import { join } from 'node:path'
+
 import { expect } from 'vitest'
+
 import { putByToken, tokenOf } from '../../integration/auth/clients.ts'
 import { pollAsOutsider } from '../../integration/auth/outsider.ts'
 import { expectDone } from '../../integration/support/run-events.ts'

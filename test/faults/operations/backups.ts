@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { expectDone } from '../../integration/support/run-events.ts'
 import type { Site } from '../../integration/support/site.ts'
 import { untilHealthy } from '../../integration/support/until-healthy.ts'

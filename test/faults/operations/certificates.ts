@@ -1,15 +1,17 @@
 import { join } from 'node:path'
+
 import { expect } from 'vitest'
+
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { importNextCa } from '../../integration/support/import-next-ca.ts'
-import { differing, servedSerials } from '../../integration/support/served-certificates.ts'
 import { admittingAtPeerPort } from '../../integration/support/peer-port.ts'
-import { storeOf, tlsOf } from '../../integration/support/store.ts'
 import { expectDone } from '../../integration/support/run-events.ts'
+import { differing, servedSerials } from '../../integration/support/served-certificates.ts'
+import { storeOf, tlsOf } from '../../integration/support/store.ts'
 import { hostOutput } from '../../lab/lab.ts'
+import { companyCa } from '../../unit/pki/signer/company-ca.ts'
 import { hosts } from '../fault-cluster.ts'
 import type { Operation } from '../operation.ts'
-import { companyCa } from '../../unit/pki/signer/company-ca.ts'
 
 let revoked = 0
 let delivered = 0

@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { hostOutput, onHost } from '../../lab/lab.ts'
 import { hosts } from '../fault-cluster.ts'
 import type { Operation } from '../operation.ts'

@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { runUnit } from '../../integration/support/backups.ts'
 import { expectDone } from '../../integration/support/run-events.ts'
 import { storeOf } from '../../integration/support/store.ts'
@@ -22,7 +23,7 @@ export const journalOperations: readonly Operation[] = [
       await hostOutput('node1', 'etcdctl del replayed')
       expect(await runUnit('node1', 'etcd-backup-journal')).toMatchObject({ result: 'success' })
       // A run after the end finds another cluster.
-      const clusterId = (await storeOf(site)).formed?.clusterId ?? ''
+      const clusterId = (await storeOf(site)).records.formed?.clusterId ?? ''
       return {
         args: ['--replace', '--revision', revision ?? '', '--cluster-id', clusterId, '--yes'],
         async end() {

@@ -1,6 +1,7 @@
 import { expect } from 'vitest'
+
+import type { KvClient } from '#etcd/kv/client.ts'
 import { contentsOf, deleteKeys, directClient, fillKeys } from '../../integration/keys/client.ts'
-import type { KvClient } from '../../../src/etcd/kv/client.ts'
 import type { Site } from '../../integration/support/site.ts'
 import type { Operation } from '../operation.ts'
 

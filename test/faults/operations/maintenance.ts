@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { putMegabytes } from '../../integration/support/fill-database.ts'
 import { allowReboots } from '../../integration/support/reboots.ts'
 import { expectDone } from '../../integration/support/run-events.ts'

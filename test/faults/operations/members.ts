@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { damage, expectRepaired, untilCorrupt, writeRightValue } from '../../integration/support/damage.ts'
 import { expectCleanedUp } from '../../integration/support/expect-cleaned-up.ts'
 import { expectDone, summaryOf } from '../../integration/support/run-events.ts'

@@ -1,7 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { expect } from 'vitest'
+
 import { clientsOf } from '../../integration/support/cluster.ts'
 import { expectWritten, makeLarge, writeEverywhere, type Writer } from '../../integration/support/large-database.ts'
 import { hideHosts, nodesInFile, ownEtcdctl, untilLeaderless } from '../../integration/support/lost-hosts.ts'
@@ -39,7 +41,7 @@ export const recoverOperations: readonly Operation[] = [
           await untilHealthy(async () => (await onHost('node1', 'etcdctl endpoint health')).code === 0)
           expect(await hostOutput('node1', 'etcdctl get recovered --print-value-only')).toBe(`${value}\n`)
           expect(nodesInFile(site)).toEqual(['node1'])
-          expect((await storeOf(site)).ended).toMatchObject(lost.map((name) => ({ name, gone: true })))
+          expect((await storeOf(site)).records.ended).toMatchObject(lost.map((name) => ({ name, gone: true })))
           await expectDone(site.run('plan'))
           // The old cluster runs again, which proves that the renamed data is intact.
           await bringBack()

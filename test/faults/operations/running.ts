@@ -1,9 +1,11 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect } from 'vitest'
 import { fileURLToPath } from 'node:url'
-import { expectDone } from '../../integration/support/run-events.ts'
+
+import { expect } from 'vitest'
+
 import { installChrony, removeChrony } from '../../integration/support/install-chrony.ts'
+import { expectDone } from '../../integration/support/run-events.ts'
 import { hostOutput, onHost } from '../../lab/lab.ts'
 import { hosts } from '../fault-cluster.ts'
 import type { Operation } from '../operation.ts'

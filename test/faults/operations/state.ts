@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { expectDone, summaryOf } from '../../integration/support/run-events.ts'
 import { differing, servedSerials } from '../../integration/support/served-certificates.ts'
 import { newSite } from '../../integration/support/site.ts'

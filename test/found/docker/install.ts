@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { copyPackages } from '../debian-packages.ts'
 import { copyFiles, installRelease, writeFiles } from '../on-hosts.ts'

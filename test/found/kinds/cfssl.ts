@@ -1,6 +1,7 @@
 import { mkdtempSync, readdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+
 import { cfsslCa } from '../../integration/support/foreign-ca.ts'
 import { hostOutput, labHost } from '../../lab/lab.ts'
 import { LabError } from '../../lab/process.ts'

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+
 import { hostOutput, labHost } from '../../lab/lab.ts'
 import { copyPackages } from '../debian-packages.ts'
 import type { FoundKind } from '../found.ts'

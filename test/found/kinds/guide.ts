@@ -1,6 +1,7 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { cfsslCa, type ForeignCa } from '../../integration/support/foreign-ca.ts'
 import { hostOutput, labHost } from '../../lab/lab.ts'
 import { LabError } from '../../lab/process.ts'

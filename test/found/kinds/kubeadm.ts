@@ -1,11 +1,12 @@
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { LabError, mustRun } from '../../lab/process.ts'
 import type { ClientFiles, FoundKind } from '../found.ts'
-import { installKubelet } from '../kubelet/install.ts'
 import { kubeadmProgram, version as kubernetes } from '../kubeadm-program.ts'
+import { installKubelet } from '../kubelet/install.ts'
 import { installRelease, printed, startUnit, writeFiles } from '../on-hosts.ts'
 import { untilAnswering } from '../until-answering.ts'
 import { untilDone } from '../until-done.ts'

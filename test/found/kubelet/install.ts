@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+
 import type { NodeName } from '../../lab/lab.ts'
 import { copyFiles } from '../on-hosts.ts'
 

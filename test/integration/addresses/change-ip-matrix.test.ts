@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { reportLine, startRecorder, type Clients } from '../../instruments/recorder.ts'
 import { seededRandom } from '../../instruments/seeded.ts'
@@ -10,8 +11,8 @@ import { hostOutput, labHost, labReset, nodes, type NodeName } from '../../lab/l
 import { wantedReleases } from '../../lab/releases/versions.ts'
 import { coveringRows } from '../matrix/pairwise.ts'
 import { clientsAt } from '../support/cluster.ts'
-import { newSite, type Site } from '../support/site.ts'
 import { expectDone, summaryOf, problemText } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
 const factors = {

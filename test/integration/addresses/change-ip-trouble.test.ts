@@ -1,6 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
+
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
@@ -10,8 +12,8 @@ import { lockIsFree, temporaryIn } from '../kill/leftovers.ts'
 import { addressesNow, otherOf } from '../support/addresses-now.ts'
 import { bootHost } from '../support/boot-host.ts'
 import { clientsAt, expectHealthy } from '../support/cluster.ts'
-import { newSite, type Site } from '../support/site.ts'
 import { ending, expectDone, eventText, problemText, summaryOf } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 import { untilAllHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']

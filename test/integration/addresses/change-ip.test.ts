@@ -2,13 +2,14 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { afterAll, beforeAll, expect, test } from 'vitest'
+
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, onHost, spareAddress, stateFiles, type NodeName } from '../../lab/lab.ts'
 import { clientsAt, clientsOf, expectHealthy } from '../support/cluster.ts'
-import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, expectDone, summaryOf, problemText } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 import { untilAllHealthy, untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']

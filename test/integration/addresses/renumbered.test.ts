@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
-import { newSite, type Site } from '../support/site.ts'
 import { expectDone, eventText, problemText } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const ownAddress = (host: NodeName): string => labHost(host).address

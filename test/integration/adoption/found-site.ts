@@ -1,8 +1,10 @@
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import pLimit from 'p-limit'
-import type { AdoptJson } from '../../../src/features/adoption/report.ts'
+
+import type { AdoptJson } from '#features/adoption/report.ts'
 import type { FoundCluster, FoundKind } from '../../found/found.ts'
 import { kinds } from '../../found/kinds.ts'
 import type { Clients } from '../../instruments/recorder.ts'

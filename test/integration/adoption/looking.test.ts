@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+
 import { copyFiles, writeFiles } from '../../found/on-hosts.ts'
 import { newOpensslCa, type OpensslCa } from '../../found/openssl-ca.ts'
 import { hostOutput, labHost, stateFiles } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
+import { expectDone } from '../support/run-events.ts'
 import { siteOf, type FoundSite } from './found-site.ts'
 import { handMadeVersion, prepareHosts, runUnit, singleMemberFlags, untilSucceeds } from './hand-made.ts'
-import { expectDone } from '../support/run-events.ts'
 
 const host = 'node1'
 

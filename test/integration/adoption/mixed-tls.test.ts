@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+
 import { copyFiles, writeFiles } from '../../found/on-hosts.ts'
 import { newOpensslCa, type OpensslCa } from '../../found/openssl-ca.ts'
 import { shakeHands } from '../../instruments/handshakes.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
+import { expectDone, summaryOf } from '../support/run-events.ts'
 import { siteOf, type FoundSite } from './found-site.ts'
 import { prepareHosts, runUnit, untilSucceeds } from './hand-made.ts'
-import { expectDone, summaryOf } from '../support/run-events.ts'
 
 const hosts = ['node1', 'node2', 'node3'] as const
 const etcdctl = 'etcdctl --endpoints https://127.0.0.1:2379 --insecure-transport=false --insecure-skip-tls-verify'

@@ -1,7 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+
 import { pigstyRootPassword, pigstyUser } from '../../found/kinds/pigsty.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { expectNoLoans } from '../login/passwords.ts'

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { foundSite } from './found-site.ts'
+
 import { problemText } from '../support/run-events.ts'
+import { foundSite } from './found-site.ts'
 
 describe('adopt refuses', () => {
   test.each([

@@ -1,10 +1,11 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { buildReleasedProgram, hasReleasedCommits } from '../../instruments/released-program.ts'
+
 import { writeFiles } from '../../found/on-hosts.ts'
+import { buildReleasedProgram, hasReleasedCommits } from '../../instruments/released-program.ts'
 import { hostOutput } from '../../lab/lab.ts'
+import { expectDone } from '../support/run-events.ts'
 import { siteOf } from './found-site.ts'
 import { prepareHosts, runUnit, singleMemberFlags, untilSucceeds } from './hand-made.ts'
-import { expectDone } from '../support/run-events.ts'
 
 const host = 'node1'
 

@@ -1,16 +1,18 @@
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterAll, describe, expect, test, type TestContext } from 'vitest'
-import { readCertificate } from '../../../src/pki/certificate.ts'
+
+import { readCertificate } from '#pki/certificate.ts'
 import type { FoundKind } from '../../found/found.ts'
 import { copyFiles, installRelease, startUnit, writeFiles } from '../../found/on-hosts.ts'
 import { newOpensslCa, type OpensslCa } from '../../found/openssl-ca.ts'
 import { hostOutput, labHost, labReset, onHost, spareAddress, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
-import { foundSite, type FoundSite } from './found-site.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
+import { foundSite, type FoundSite } from './found-site.ts'
 
 const alone = ['--yes', '--allow-downtime', '--no-snapshot']
 const ssl = '/etc/etcd/ssl'

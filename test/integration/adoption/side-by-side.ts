@@ -1,4 +1,5 @@
 import { afterAll, describe } from 'vitest'
+
 import { labReset } from '../../lab/lab.ts'
 import { isReleaseRun } from '../support/tier.ts'
 import { testJourney, type Hosts, type Journey } from './journey.ts'

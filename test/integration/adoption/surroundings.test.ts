@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+
 import { printed, writeFiles } from '../../found/on-hosts.ts'
 import { hostOutput, killHost, labHost, startHost } from '../../lab/lab.ts'
+import { expectDone, notesOf, problemText } from '../support/run-events.ts'
 import { siteOf, type FoundSite } from './found-site.ts'
 import { prepareHosts, runUnit, singleMemberFlags, untilSucceeds } from './hand-made.ts'
-import { expectDone, notesOf, problemText } from '../support/run-events.ts'
 
 const host = 'node1'
 const yes = ['--yes', '--allow-downtime']

@@ -1,4 +1,5 @@
 import { beforeAll, expect, test } from 'vitest'
+
 import { kubeadmProgram } from '../../found/kubeadm-program.ts'
 import { hostOutput, onHost } from '../../lab/lab.ts'
 import { expectDone, problemText } from '../support/run-events.ts'

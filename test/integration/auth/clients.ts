@@ -1,5 +1,6 @@
 import { request } from 'node:https'
 import { text } from 'node:stream/consumers'
+
 import { etcdApi } from '../../instruments/etcd-api.ts'
 import type { Tls } from '../../instruments/grpc.ts'
 import { labHost, type NodeName } from '../../lab/lab.ts'

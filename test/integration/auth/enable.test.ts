@@ -1,8 +1,10 @@
 import { rmSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
+
 import { afterAll, expect, test } from 'vitest'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { ClusterStatus } from '#features/status/model.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
+
 import { hostOutput, labReset, onHost } from '../../lab/lab.ts'
 import { settingsFor } from '../clients/programs.ts'
 import { askApiserver, canGetApiserver, startApiserver } from '../support/kube-apiserver.ts'

@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { expect } from 'vitest'
+
 import type { Tls } from '../../instruments/grpc.ts'
 import type { NodeName } from '../../lab/lab.ts'
 import { putByToken, tokenOf } from './clients.ts'

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'

@@ -1,5 +1,7 @@
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
+
 import { hostOutput, onHost } from '../../lab/lab.ts'
 import { clusterOn, long } from '../recovery/lost-quorum.ts'
 import { expectDone } from '../support/run-events.ts'

@@ -1,5 +1,7 @@
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+
 import type { Tls } from '../../instruments/grpc.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'

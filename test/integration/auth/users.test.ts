@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs'
+
 import { afterAll, describe, expect, test } from 'vitest'
-import type { AuthOptions } from '../../../src/inventory/define.ts'
+
+import type { AuthOptions } from '#inventory/define.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, onHost } from '../../lab/lab.ts'
 import { run as runProgram } from '../../lab/process.ts'

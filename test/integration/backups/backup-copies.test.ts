@@ -1,8 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import type { BackupOptions } from '../../../src/inventory/define.ts'
+
+import type { BackupOptions } from '#inventory/define.ts'
 import { ed25519Pair } from '../../instruments/ed25519-pair.ts'
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
 import { stopTimer } from '../support/backups.ts'

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
+
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { backupStatus, expectSaved, listedBackups, runUnit, stopTimer, warningsOf } from '../support/backups.ts'
 import { putMegabytes } from '../support/fill-database.ts'

@@ -3,8 +3,10 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { gzipSync } from 'node:zlib'
+
 import { expect, test } from 'vitest'
-import { snapshotStatus } from '../../../src/etcd/snapshot/snapshot-status.ts'
+
+import { snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
 import { program } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { stopTimer, warningsOf } from '../support/backups.ts'

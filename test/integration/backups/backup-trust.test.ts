@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { cutPort, healPorts, hostOutput, type NodeName } from '../../lab/lab.ts'
 import {

@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
+
 import { hostOutput } from '../../lab/lab.ts'
 import { expectSaved, listedBackups, realisticData, runUnit, stopTimer, warningsOf } from '../support/backups.ts'
 import { gatewayOf } from '../support/gateway.ts'

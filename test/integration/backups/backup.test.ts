@@ -1,6 +1,8 @@
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { snapshotStatus } from '../../../src/etcd/snapshot/snapshot-status.ts'
+
+import { snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, onHost, type NodeName } from '../../lab/lab.ts'

@@ -2,8 +2,10 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { snapshotStatus } from '../../../src/etcd/snapshot/snapshot-status.ts'
+
+import { snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
 import { program } from '../../instruments/run-cli.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { listedBackups } from '../support/backups.ts'

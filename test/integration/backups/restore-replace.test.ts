@@ -1,7 +1,9 @@
 import { join } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
-import type { BackupsJson } from '../../../src/features/backups/list.ts'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { BackupsJson } from '#features/backups/list.ts'
+import type { ClusterStatus } from '#features/status/model.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { hideHosts, nodesInFile, ownEtcdctl } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -80,7 +82,7 @@ test('a restore continues without hosts that are dead, or die meanwhile', long, 
   expect(await dataOn('node2')).toEqual({ revision: 2_000_000_007, keys: 121 })
   await showNode3()
   await expectEnd(site.run(['member remove', 'node3']), 0, /old data is kept/)
-  expect((await storeOf(site)).ended).toMatchObject([{ name: 'node4', gone: true }])
+  expect((await storeOf(site)).records.ended).toMatchObject([{ name: 'node4', gone: true }])
 
   await hideHosts(['node2'])
   await hostOutput('node2', 'systemctl stop etcd')

@@ -1,7 +1,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { snapshotStatus } from '../../../src/etcd/snapshot/snapshot-status.ts'
+
+import { snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'

@@ -3,9 +3,11 @@ import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { atLeast } from '../../../src/etcd/releases/versions.ts'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import { atLeast } from '#etcd/releases/versions.ts'
+import type { ClusterStatus } from '#features/status/model.ts'
 import { program, runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'

@@ -1,15 +1,17 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
+import { expectDone, problemText } from '../support/run-events.ts'
 import { differing, servedSerials } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { expectDone, problemText } from '../support/run-events.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 

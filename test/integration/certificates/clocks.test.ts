@@ -1,11 +1,13 @@
 import { existsSync } from 'node:fs'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+
 import { labReset, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
+import { expectDone, problemText } from '../support/run-events.ts'
 import { differing, servedSerials } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
-import { expectDone, problemText } from '../support/run-events.ts'
 
 /** The library of Debian's package libfaketime sets the clock of a single process. */
 const library = '/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1'

@@ -1,13 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { afterAll, expect, test } from 'vitest'
-import { createPki } from '../../../src/pki/open.ts'
-import type { PkiStore } from '../../../src/pki/store.ts'
+
+import { createPki } from '#pki/open.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
+import { expectReported, eventsOf, expectDone, summaryOf, problemText } from '../support/run-events.ts'
 import { servedSerials, startTimes } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
-import { expectReported, eventsOf, expectDone, summaryOf, problemText } from '../support/run-events.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const dayMs = 86_400_000

@@ -1,20 +1,22 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { readCertificate } from '../../../src/pki/certificate.ts'
+
+import { readCertificate } from '#pki/certificate.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import type { Tls } from '../../instruments/grpc.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { labReset, type NodeName } from '../../lab/lab.ts'
 import { preparePkiTools, type PkiTools } from '../../lab/releases/pki-tools.ts'
-import { clientsWith, expectAccepted, expectRefused } from '../support/expect-accepted.ts'
 import { expectHealthy } from '../support/cluster.ts'
+import { clientsWith, expectAccepted, expectRefused } from '../support/expect-accepted.ts'
 import { footprints } from '../support/footprint.ts'
 import { cfsslCa, easyRsaCa, opensslCa, readPair, type ForeignCa, type ForeignPair } from '../support/foreign-ca.ts'
+import { summaryOf, stoppedMembers } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { clientFile, storeOf } from '../support/store.ts'
-import { summaryOf, stoppedMembers } from '../support/run-events.ts'
 import { cases, isReleaseRun } from '../support/tier.ts'
 
 type Maker = [tool: string, make: (at: string) => Promise<ForeignCa>]

@@ -1,4 +1,5 @@
 import { afterAll, describe, expect, test } from 'vitest'
+
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import type { NodeName } from '../../lab/lab.ts'

@@ -1,17 +1,19 @@
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { createPki } from '../../../src/pki/open.ts'
-import { sansOf } from '../../../src/pki/sans.ts'
-import type { StoredLeaf } from '../../../src/pki/store.ts'
+
+import { createPki } from '#pki/open.ts'
+import { sansOf } from '#pki/sans.ts'
+import type { StoredLeaf } from '#pki/store.ts'
 import { shakeHands } from '../../instruments/handshakes.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
-import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
 import { loseHost } from '../support/lose-host.ts'
-import { newSite, type Site } from '../support/site.ts'
 import { expectReported, eventsOf, expectDone, stoppedMembers, summaryOf, problemText } from '../support/run-events.ts'
+import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
+import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']

@@ -1,20 +1,22 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { createPki } from '../../../src/pki/open.ts'
+
+import { createPki } from '#pki/open.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { keepShakingHands } from '../../instruments/handshakes.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
-import { clientsWith, expectAccepted, expectRefused } from '../support/expect-accepted.ts'
 import { expectHealthy } from '../support/cluster.ts'
+import { clientsWith, expectAccepted, expectRefused } from '../support/expect-accepted.ts'
 import { footprints } from '../support/footprint.ts'
-import { startTimes } from '../support/served-certificates.ts'
 import { loseHost } from '../support/lose-host.ts'
+import { eventsOf, expectDone, notesOf, summaryOf, problemText } from '../support/run-events.ts'
+import { startTimes } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { clientLeaf, tlsOf } from '../support/store.ts'
-import { eventsOf, expectDone, notesOf, summaryOf, problemText } from '../support/run-events.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const crl = '/etc/etcd/tls/client.crl'

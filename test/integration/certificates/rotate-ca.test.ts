@@ -1,18 +1,20 @@
 import { readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { readCertificates } from '../../../src/pki/certificate.ts'
+
+import { readCertificates } from '#pki/certificate.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import type { Tls } from '../../instruments/grpc.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
-import { clientsWith, clientUrl, expectAccepted, expectRefused } from '../support/expect-accepted.ts'
 import { expectHealthy, leadership } from '../support/cluster.ts'
+import { clientsWith, clientUrl, expectAccepted, expectRefused } from '../support/expect-accepted.ts'
 import { footprints } from '../support/footprint.ts'
+import { eventsOf, expectDone, notesOf, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
 import { copyFolder, newSite, type Site } from '../support/site.ts'
 import { clientFile, storeOf, tlsOf } from '../support/store.ts'
-import { eventsOf, expectDone, notesOf, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const begin = ['rotate-certs', '--ca']

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { openPki } from '../../../src/pki/open.ts'
+
+import { openPki } from '#pki/open.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { keepShakingHands } from '../../instruments/handshakes.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
@@ -7,9 +8,9 @@ import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
+import { expectDone, notesOf, summaryOf } from '../support/run-events.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { expectDone, notesOf, summaryOf } from '../support/run-events.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const everyLeaf = hosts.flatMap((host) => [`${host} server`, `${host} peer`])

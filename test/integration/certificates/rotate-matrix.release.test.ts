@@ -1,13 +1,14 @@
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
-import { openPki } from '../../../src/pki/open.ts'
+
+import { openPki } from '#pki/open.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labReset, nodes } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
+import { summaryOf, stoppedMembers, eventText } from '../support/run-events.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
 import { newSite } from '../support/site.ts'
-import { summaryOf, stoppedMembers, eventText } from '../support/run-events.ts'
 
 const versions = ['3.3.25', '3.4.23', '3.5.30', '3.6.17', '3.7.4']
 const cells = versions.flatMap((version) => [3, 5].map((members) => [version, members] as const))

@@ -2,14 +2,15 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder, type Clients } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { wantedReleases } from '../../lab/releases/versions.ts'
 import { clientsOf } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
-import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, summaryOf, problemText } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
 const otherVersions = wantedReleases.map((each): string => each.version).filter((each) => each !== '3.6.17')

@@ -1,5 +1,6 @@
 import { expect } from 'vitest'
-import type { CheckJson } from '../../../src/features/check/model.ts'
+
+import type { CheckJson } from '#features/check/model.ts'
 import type { Site } from '../support/site.ts'
 
 /** The disk of the test machine may be slow itself, so both verdicts are accepted. */

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+
 import { cutPort, healPorts, hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { patiently, prometheusPackages, watch } from '../monitoring/prometheus.ts'
 import { whileWriting } from '../monitoring/writes.ts'

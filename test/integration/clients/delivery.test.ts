@@ -1,8 +1,10 @@
 import { rootCertificates } from 'node:tls'
+
 import { describe, expect, test } from 'vitest'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
-import type { DeliverOptions } from '../../../src/inventory/define.ts'
-import { bundleOf } from '../../../src/pki/certificate.ts'
+
+import type { ClusterStatus } from '#features/status/model.ts'
+import type { DeliverOptions } from '#inventory/define.ts'
+import { bundleOf } from '#pki/certificate.ts'
 import { cutPort, healPorts, hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { eventsOf, expectDone, notesOf, problemText, summaryOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'

@@ -1,15 +1,17 @@
 import { existsSync, mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
+
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
+import { debianMissing } from '../../lab/debian.ts'
+import { hostOutput, labReset } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
-import { hostOutput, labReset } from '../../lab/lab.ts'
-import { newSite, type Site } from '../support/site.ts'
 import { notesOf } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
-import { debianMissing } from '../../lab/debian.ts'
 import { installEtcdctl, installPackages, settingsFor } from './programs.ts'
 
 let site: Site

@@ -3,7 +3,9 @@ import { connect, type ClientHttp2Session } from 'node:http2'
 import { request } from 'node:https'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { TLSSocket } from 'node:tls'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+
 import type { Tls } from '../../instruments/grpc.ts'
 import { debianMissing } from '../../lab/debian.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
@@ -11,8 +13,8 @@ import { clientsOf, leadership } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone } from '../support/run-events.ts'
 import type { Site, SiteOptions } from '../support/site.ts'
-import { installEtcdctl, installPackages, members, settingsFor } from './programs.ts'
 import { cases } from '../support/tier.ts'
+import { installEtcdctl, installPackages, members, settingsFor } from './programs.ts'
 
 const { address } = labHost('node4')
 const url = `https://${address}:2379`

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
+
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
 import { askApiserver, canGetApiserver, startApiserver } from '../support/kube-apiserver.ts'
 import { newCluster } from '../support/new-cluster.ts'

@@ -1,7 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { describe, expect, test, vi } from 'vitest'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { ClusterStatus } from '#features/status/model.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { allowReboots } from '../support/reboots.ts'

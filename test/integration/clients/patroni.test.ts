@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
+
 import { debianMissing } from '../../lab/debian.ts'
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
 import { newCluster } from '../support/new-cluster.ts'

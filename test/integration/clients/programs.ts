@@ -2,7 +2,9 @@ import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { expect } from 'vitest'
+
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { cache } from '../../lab/folders.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'

@@ -1,4 +1,5 @@
 import { beforeAll } from 'vitest'
+
 import { labReset, type NodeName } from '../../lab/lab.ts'
 import { newSite, type Site } from '../support/site.ts'
 

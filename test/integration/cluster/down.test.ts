@@ -1,10 +1,11 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy, leadership } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
-import { newSite, type Site } from '../support/site.ts'
-import { expectDone, problemsOf, stoppedMembers, problemText } from '../support/run-events.ts'
 import { newCluster } from '../support/new-cluster.ts'
+import { expectDone, problemsOf, stoppedMembers, problemText } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 

@@ -1,8 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import type { Site } from '../support/site.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
+import type { Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const otherUnit = '[Service]\\nExecStart=/root/etcd --data-dir /var/lib/etcd\\n'

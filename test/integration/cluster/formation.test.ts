@@ -1,13 +1,15 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { cutPort, healPorts, hostOutput, killHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { bootHost } from '../support/boot-host.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
-import { newSite, type Site } from '../support/site.ts'
 import { expectReported, eventsOf, expectDone, problemsOf, summaryOf, problemText } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']

@@ -1,7 +1,9 @@
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { beforeAll, beforeEach, afterEach, expect, test } from 'vitest'
+
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { labHost, labReset, stateFiles, type NodeName } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'

@@ -1,13 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { administratorAtHost } from '../../../src/base/own-user.ts'
+
+import { administratorAtHost } from '#base/own-user.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { difference, lockIsFree, listFiles, temporaryIn } from '../kill/leftovers.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { expectHealthy } from '../support/cluster.ts'
-import { newSite, type Site } from '../support/site.ts'
 import { expectDone, summaryOf, eventText, problemText } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 /** Each test changes a setting, to give `up` something to do. `npm run test:faults` tests interruptions at every event. */

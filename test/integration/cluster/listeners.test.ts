@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
-import type { NodeOptions } from '../../../src/inventory/define.ts'
-import { readCertificate } from '../../../src/pki/certificate.ts'
+
+import type { NodeOptions } from '#inventory/define.ts'
+import { readCertificate } from '#pki/certificate.ts'
 import { hostOutput, labHost, labReset, onHost, spareAddress, type NodeName } from '../../lab/lab.ts'
 import { expectDone, eventText } from '../support/run-events.ts'
 import { newSite } from '../support/site.ts'

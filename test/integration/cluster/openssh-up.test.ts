@@ -1,7 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest'
+
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
-import { newSite } from '../support/site.ts'
 import { expectDone, summaryOf } from '../support/run-events.ts'
+import { newSite } from '../support/site.ts'
 
 test.each<['deploy' | 'ops', NodeName[]]>([
   ['deploy', ['node1', 'node2', 'node3']],

@@ -1,8 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest'
+
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
-import { newSite } from '../support/site.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone, summaryOf } from '../support/run-events.ts'
+import { newSite } from '../support/site.ts'
 
 test.each(['/opt/etcd', '/usr/local/etcd'] as const)('all files are below %s, and down deletes them', async (paths) => {
   const site = await newCluster(['node1'], { paths })

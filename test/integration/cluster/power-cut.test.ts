@@ -1,4 +1,5 @@
 import { afterAll, expect, test } from 'vitest'
+
 import { createDisk, cutDisk, disksMissing, removeDisk } from '../../lab/disks.ts'
 import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { controllerDisk } from '../../lab/power.ts'

@@ -1,5 +1,7 @@
 import { readFileSync } from 'node:fs'
+
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+
 import type { Run } from '../../instruments/run-cli.ts'
 import {
   cutPort,
@@ -12,8 +14,8 @@ import {
   type NodeName,
 } from '../../lab/lab.ts'
 import { footprints } from '../support/footprint.ts'
-import { newSite, type Site, type SiteOptions } from '../support/site.ts'
 import { expectReported, eventsOf, problemsOf, problemText } from '../support/run-events.ts'
+import { newSite, type Site, type SiteOptions } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 

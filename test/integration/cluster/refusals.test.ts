@@ -1,13 +1,15 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { readCertificates } from '../../../src/pki/certificate.ts'
+
+import { readCertificates } from '#pki/certificate.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, spareAddress, type NodeName } from '../../lab/lab.ts'
 import { footprints } from '../support/footprint.ts'
 import { holdLock } from '../support/hold-lock.ts'
-import { copyFolder, newSite, type Site } from '../support/site.ts'
 import { expectReported, expectDone, problemsOf, problemText } from '../support/run-events.ts'
+import { copyFolder, newSite, type Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const spare: NodeName = 'node4'

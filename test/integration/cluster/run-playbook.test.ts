@@ -1,14 +1,16 @@
-import { fileURLToPath } from 'node:url'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
+
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { installChrony } from '../support/install-chrony.ts'
-import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, expectDone, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const chrony = fileURLToPath(new URL('../../../docs/examples/chrony.ts', import.meta.url))

@@ -1,7 +1,9 @@
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
+
 import { ed25519Pair } from '../../instruments/ed25519-pair.ts'
 import { hostOutput, labReset, onHost, stateFiles } from '../../lab/lab.ts'
 import { newSite } from '../support/site.ts'

@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+
 import { hostOutput, labHost, onHost, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
-import type { Site } from '../support/site.ts'
-import { eventsOf, expectDone, problemText, stoppedMembers, summaryOf } from '../support/run-events.ts'
 import { newCluster } from '../support/new-cluster.ts'
+import { eventsOf, expectDone, problemText, stoppedMembers, summaryOf } from '../support/run-events.ts'
+import type { Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site

@@ -1,12 +1,13 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
+
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, expectHealthy, leadership } from '../support/cluster.ts'
 import { footprint, footprints } from '../support/footprint.ts'
-import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, expectDone, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const good = { 'heartbeat-interval': '200ms', 'election-timeout': '2s' } as const

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import type { Site } from '../support/site.ts'
 import {
   eventsOf,
   eventText,
@@ -13,6 +13,7 @@ import {
   stoppedMembers,
   problemText,
 } from '../support/run-events.ts'
+import type { Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site

@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import type { Inventory } from '../../../src/inventory/define.ts'
+
+import type { Inventory } from '#inventory/define.ts'
 import { hostOutput, labHost, onHost, type NodeName } from '../../lab/lab.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { newSite, type Site } from '../support/site.ts'
 import { expectDone, summaryOf, problemText } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2']
 const paths = { bin: '/opt/etcd-events/bin', config: '/etc/etcd-events', data: '/var/lib/etcd-events' }

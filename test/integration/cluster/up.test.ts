@@ -1,13 +1,15 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type PlanJson } from '../../../src/features/cluster/plan-text.ts'
+
+import { type PlanJson } from '#features/cluster/plan-text.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { startReleaseServer, type ReleaseServer } from '../../lab/releases/server.ts'
 import { footprints } from '../support/footprint.ts'
-import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, summaryOf } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let server: ReleaseServer

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
-import type { DiagnosisJson } from '../../../src/features/diagnose/model.ts'
+
+import type { DiagnosisJson } from '#features/diagnose/model.ts'
 import { hostOutput, onHost } from '../../lab/lab.ts'
 import { foundSite } from '../adoption/found-site.ts'
 

@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import type { DiagnosisJson } from '../../../src/features/diagnose/model.ts'
+
+import type { DiagnosisJson } from '#features/diagnose/model.ts'
 import { clients, members, put, Scene } from '../../incidents/scene.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+
 import { copyPackages } from '../../found/debian-packages.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { expectDone } from '../support/run-events.ts'

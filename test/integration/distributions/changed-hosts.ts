@@ -1,4 +1,5 @@
 import { expect, onTestFinished } from 'vitest'
+
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { eventText, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site, type SiteOptions } from '../support/site.ts'

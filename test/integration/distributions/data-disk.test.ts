@@ -1,7 +1,9 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+
 import { root } from '../../docs/pages.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'

@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { describe, expect, test } from 'vitest'
+
 import { root } from '../../docs/pages.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { installPackages } from '../clients/programs.ts'

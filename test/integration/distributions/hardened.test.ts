@@ -1,6 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { describe, expect, test } from 'vitest'
+
 import { program } from '../../instruments/run-cli.ts'
 import { mustRun, run } from '../../lab/process.ts'
 import { expectDone } from '../support/run-events.ts'

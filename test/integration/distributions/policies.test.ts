@@ -1,4 +1,5 @@
 import { afterAll, describe, expect, test } from 'vitest'
+
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { installPackages } from '../clients/programs.ts'
 import { expectHealthy } from '../support/cluster.ts'

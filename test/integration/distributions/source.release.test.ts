@@ -1,5 +1,7 @@
 import { join } from 'node:path'
+
 import { describe, expect, test } from 'vitest'
+
 import { mustRun } from '../../lab/process.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { expectDone, problemText } from '../support/run-events.ts'

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
+
 import { startReleaseServer } from '../../lab/releases/server.ts'
 import { currentSuite, defaultSuite } from '../../lab/suites.ts'
 import { versionOn } from '../support/releases.ts'

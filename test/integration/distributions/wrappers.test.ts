@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+
 import { hostOutput, onHost } from '../../lab/lab.ts'
 import { expectDone, stoppedMembers } from '../support/run-events.ts'
 import { expectUnchanged, siteWith, typed } from './changed-hosts.ts'

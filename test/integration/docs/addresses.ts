@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'

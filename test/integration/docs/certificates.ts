@@ -1,12 +1,14 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect } from 'vitest'
-import type { Inventory, TlsOptions } from '../../../src/inventory/define.ts'
+
+import type { Inventory, TlsOptions } from '#inventory/define.ts'
 import { labReset } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
 import { opensslCa } from '../support/foreign-ca.ts'
-import type { Site } from '../support/site.ts'
 import { expectDone } from '../support/run-events.ts'
+import type { Site } from '../support/site.ts'
 import { agreed, type Followed } from './follow.ts'
 import type { Reader } from './reader.ts'
 

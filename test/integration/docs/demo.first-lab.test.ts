@@ -1,7 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { onTestFinished, test } from 'vitest'
+
 import { labNumber } from '../../lab/hosts.ts'
 import { labReset } from '../../lab/lab.ts'
 import { follow } from './follow.ts'

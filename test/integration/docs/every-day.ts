@@ -1,6 +1,8 @@
 import { copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect } from 'vitest'
+
 import { blocksOf, root } from '../../docs/pages.ts'
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
 import { mustRun, type Ran } from '../../lab/process.ts'

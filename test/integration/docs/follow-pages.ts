@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, test } from 'vitest'
+
 import { newSite, type Site } from '../support/site.ts'
 import { follow, type Followed } from './follow.ts'
 import { readerAt, type Reader } from './reader.ts'

@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { commandLines } from '../../docs/command-lines.ts'
 import type { Ran } from '../../lab/process.ts'
 import type { Reader } from './reader.ts'

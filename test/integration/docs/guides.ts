@@ -1,6 +1,8 @@
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect } from 'vitest'
+
 import { read, root } from '../../docs/pages.ts'
 import { guide } from '../../found/kinds/guide.ts'
 import { hostOutput, labHost, labReset, stateFiles } from '../../lab/lab.ts'

@@ -1,4 +1,5 @@
 import { afterAll } from 'vitest'
+
 import { labReset } from '../../lab/lab.ts'
 import { followPages } from './follow-pages.ts'
 import { members } from './members.ts'

@@ -1,6 +1,8 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect } from 'vitest'
+
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { damage, expectRepaired, writeRightValue } from '../support/damage.ts'

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
+
 import { commandLines } from '../../docs/command-lines.ts'
 import { pages } from '../../docs/pages.ts'
 import { signer } from '../signer/page.ts'

@@ -1,8 +1,9 @@
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { run, type Ran } from '../../lab/process.ts'
+
 import { stateFiles } from '../../lab/lab.ts'
+import { run, type Ran } from '../../lab/process.ts'
 import type { Site } from '../support/site.ts'
 
 /** A user with a home directory and a shell in the directory of an inventory. */

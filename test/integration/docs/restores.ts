@@ -1,7 +1,9 @@
 import { join } from 'node:path'
+
 import { expect } from 'vitest'
-import { snapshotStatus } from '../../../src/etcd/snapshot/snapshot-status.ts'
-import type { BackupsJson } from '../../../src/features/backups/list.ts'
+
+import { snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
+import type { BackupsJson } from '#features/backups/list.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { sshCommand } from '../../lab/ssh.ts'
 import type { Site } from '../support/site.ts'

@@ -1,6 +1,8 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect } from 'vitest'
+
 import { labHost, labReset } from '../../lab/lab.ts'
 import { expectDone } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'

@@ -1,6 +1,8 @@
 import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect } from 'vitest'
+
 import { root } from '../../docs/pages.ts'
 import { run, type Ran } from '../../lab/process.ts'
 import { agreed, type Followed } from './follow.ts'

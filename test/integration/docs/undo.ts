@@ -1,6 +1,8 @@
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect } from 'vitest'
+
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
 import type { Site } from '../support/site.ts'
 import { agreed, type Followed } from './follow.ts'

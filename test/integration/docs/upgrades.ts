@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
 import type { Site } from '../support/site.ts'

@@ -1,9 +1,10 @@
 import { beforeAll, expect, test } from 'vitest'
+
 import { hostOutput, labReset } from '../../lab/lab.ts'
-import { footprint } from '../support/footprint.ts'
 import { expectRepaired } from '../support/expect-repaired.ts'
-import { newSite, type Site } from '../support/site.ts'
+import { footprint } from '../support/footprint.ts'
 import { expectReported, expectDone } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 
 /** There are two clusters of one member each. The first one gets the data of the second. */
 let site: Site

@@ -1,10 +1,11 @@
 import { beforeAll, expect, test } from 'vitest'
+
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, onHost } from '../../lab/lab.ts'
-import { footprints } from '../support/footprint.ts'
 import { expectRepaired, temporaryOn } from '../support/expect-repaired.ts'
-import { newSite, type Site } from '../support/site.ts'
+import { footprints } from '../support/footprint.ts'
 import { expectReported, eventsOf, problemsOf } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 
 /** The tests follow one host from its first `up` to a member with data. */
 let site: Site

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
+
 import { FaultCluster } from '../../faults/fault-cluster.ts'
 import { runTrial } from '../../faults/run-trial.ts'
 

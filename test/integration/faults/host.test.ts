@@ -1,13 +1,14 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, killHost, labReset, onHost, pauseHost, unpauseHost, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { bootHost } from '../support/boot-host.ts'
-import { footprints } from '../support/footprint.ts'
 import { expectRepaired, temporaryOn } from '../support/expect-repaired.ts'
+import { footprints } from '../support/footprint.ts'
+import { expectReported, eventsOf, problemsOf, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
-import { expectReported, eventsOf, problemsOf, problemText } from '../support/run-events.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']

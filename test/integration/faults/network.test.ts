@@ -1,15 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { beforeAll, test } from 'vitest'
-import type { NodeOptions } from '../../../src/inventory/define.ts'
+
+import type { NodeOptions } from '#inventory/define.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { lockIsFree } from '../kill/leftovers.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { leadership } from '../support/cluster.ts'
-import { footprints } from '../support/footprint.ts'
-import { startTimes } from '../support/served-certificates.ts'
 import { expectRepaired } from '../support/expect-repaired.ts'
-import { newSite, type Site } from '../support/site.ts'
+import { footprints } from '../support/footprint.ts'
 import { expectReported, expectDone, problemsOf } from '../support/run-events.ts'
+import { startTimes } from '../support/served-certificates.ts'
+import { newSite, type Site } from '../support/site.ts'
 
 /** Both tests mostly wait, so they run at the same time, on different hosts. */
 const hosts: NodeName[] = ['node1', 'node2', 'node3']

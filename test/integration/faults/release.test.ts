@@ -1,13 +1,15 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import type { RequestListener } from 'node:http'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { arm64, release, serve, sha256 } from '../../unit/binaries/fakes.ts'
+
 import { labReset } from '../../lab/lab.ts'
-import { footprints } from '../support/footprint.ts'
+import { arm64, release, serve, sha256 } from '../../unit/binaries/fakes.ts'
 import { expectRepaired } from '../support/expect-repaired.ts'
-import { newSite, type Site } from '../support/site.ts'
+import { footprints } from '../support/footprint.ts'
 import { expectReported, eventsOf } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 
 /** `up` never installs an invalid release on a host, and creates no CA before it has a valid one. */
 let site: Site

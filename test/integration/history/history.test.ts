@@ -1,6 +1,8 @@
 import { hostname } from 'node:os'
+
 import { expect, onTestFinished, test } from 'vitest'
-import type { HistoryJson } from '../../../src/features/history/command.ts'
+
+import type { HistoryJson } from '#features/history/command.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone } from '../support/run-events.ts'

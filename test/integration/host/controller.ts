@@ -1,6 +1,6 @@
+import { connect } from '#host/connect.ts'
 /** This separate controller process can be killed. It takes the lock and starts a change that takes a long time. */
 import type { HostName } from '../../lab/lab.ts'
-import { connect } from '../../../src/host/connect.ts'
 import { connectOptions, runOptions, target } from './lab-hosts.ts'
 
 const [node, user, dir] = process.argv.slice(2) as [HostName, 'root' | 'deploy' | 'ops', string]

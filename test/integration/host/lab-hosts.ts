@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs'
-import type { SshTarget } from '../../../src/inventory/model.ts'
-import type { ConnectOptions } from '../../../src/host/connect.ts'
-import { connect } from '../../../src/host/connect.ts'
-import type { Host, RunOptions } from '../../../src/host/host.ts'
-import { Secret } from '../../../src/base/secret.ts'
+
+import { Secret } from '#base/secret.ts'
+import type { ConnectOptions } from '#host/connect.ts'
+import { connect } from '#host/connect.ts'
+import type { Host, RunOptions } from '#host/host.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { labHost, stateFiles, type HostName } from '../../lab/lab.ts'
 
 /** Returns the SSH settings for a user of the lab. Only `ops` needs a password for sudo. */

@@ -1,8 +1,10 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { beforeAll, describe, expect, it, type TestContext } from 'vitest'
-import type { Fence, Host } from '../../../src/host/host.ts'
+
+import type { Fence, Host } from '#host/host.ts'
 import { hostOutput, labReset, onHost } from '../../lab/lab.ts'
 import { logIn, runOptions, target } from './lab-hosts.ts'
 

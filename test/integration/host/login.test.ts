@@ -2,12 +2,14 @@ import { spawn, spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+
+import { connect, connectAll } from '#host/connect.ts'
+import type { ConnectOptions } from '#host/connect.ts'
+import { ForwardingRefused } from '#host/ssh2/forward.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { ed25519Pair } from '../../instruments/ed25519-pair.ts'
-import { connect, connectAll } from '../../../src/host/connect.ts'
-import type { ConnectOptions } from '../../../src/host/connect.ts'
-import { ForwardingRefused } from '../../../src/host/ssh2/forward.ts'
-import type { SshTarget } from '../../../src/inventory/model.ts'
 import {
   cutPort,
   healPorts,

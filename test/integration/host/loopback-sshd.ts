@@ -1,14 +1,16 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { connect, createServer, type AddressInfo } from 'node:net'
-import { once } from 'node:events'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { onTestFinished } from 'vitest'
-import type { SshTarget } from '../../../src/inventory/model.ts'
-import { sshTarget } from '../../unit/host/target.ts'
+
+import type { SshTarget } from '#inventory/model.ts'
 import { ed25519Pair } from '../../instruments/ed25519-pair.ts'
+import { sshTarget } from '../../unit/host/target.ts'
 
 const program = ['/usr/sbin/sshd', '/usr/local/sbin/sshd'].find((path) => spawnSync(path, ['-?']).error === undefined)
 

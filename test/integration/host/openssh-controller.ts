@@ -1,6 +1,6 @@
 /** This separate controller process can be killed. It logs in with OpenSSH and starts a command that takes a long time. */
-import { connect } from '../../../src/host/connect.ts'
-import type { SshTarget } from '../../../src/inventory/model.ts'
+import { connect } from '#host/connect.ts'
+import type { SshTarget } from '#inventory/model.ts'
 
 const target = JSON.parse(process.argv[2] ?? '') as SshTarget
 const signal = new AbortController().signal

@@ -1,17 +1,19 @@
 import { spawn, spawnSync } from 'node:child_process'
-import { mkdtempSync, writeFileSync, appendFileSync, readFileSync, chmodSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { once } from 'node:events'
+import { mkdtempSync, writeFileSync, appendFileSync, readFileSync, chmodSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
 import { connect as netConnect, createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { describe, expect, it, onTestFinished } from 'vitest'
-import type { ConnectOptions } from '../../../src/host/connect.ts'
-import { connect, connectAll } from '../../../src/host/connect.ts'
-import type { Host, RunOptions } from '../../../src/host/host.ts'
-import type { SshTarget } from '../../../src/inventory/model.ts'
-import { Secret } from '../../../src/base/secret.ts'
+
+import { Secret } from '#base/secret.ts'
+import type { ConnectOptions } from '#host/connect.ts'
+import { connect, connectAll } from '#host/connect.ts'
+import type { Host, RunOptions } from '#host/host.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { hasSshd, loopbackSshd as realSshd, unauthorizedKey } from './loopback-sshd.ts'
 
 function options(more: Partial<ConnectOptions> = {}): ConnectOptions {

@@ -1,11 +1,13 @@
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import type { FilePut } from '../../../src/host/host.ts'
+
+import type { FilePut } from '#host/host.ts'
 import { hostOutput, labReset, onHost, type HostName } from '../../lab/lab.ts'
-import { newSite, type Site } from '../support/site.ts'
 import { expectDone } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 import { logIn, runOptions, target } from './lab-hosts.ts'
 

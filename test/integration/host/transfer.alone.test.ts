@@ -2,8 +2,10 @@ import { createHash, randomBytes } from 'node:crypto'
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { beforeAll, expect, it, onTestFinished } from 'vitest'
-import type { FilePut } from '../../../src/host/host.ts'
+
+import type { FilePut } from '#host/host.ts'
 import { hostOutput, labReset, onHost } from '../../lab/lab.ts'
 import { logIn, runOptions, target } from './lab-hosts.ts'
 

@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { afterEach, expect, test } from 'vitest'
+
 import { etcdApi } from '../../instruments/etcd-api.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import type { Tls } from '../../instruments/grpc.ts'

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { ClusterStatus } from '#features/status/model.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { runUnit, warningsOf } from '../support/backups.ts'
 import { newCluster } from '../support/new-cluster.ts'

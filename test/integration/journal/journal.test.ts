@@ -1,9 +1,11 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { BackupsJson } from '../../../src/features/backups/list.ts'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { BackupsJson } from '#features/backups/list.ts'
+import type { ClusterStatus } from '#features/status/model.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { putKeys, runUnit, warningsOf } from '../support/backups.ts'
 import { hideHosts, ownEtcdctl } from '../support/lost-hosts.ts'

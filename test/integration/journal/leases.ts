@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import type { KvClient } from '../../../src/etcd/kv/client.ts'
-import { prefixRange } from '../../../src/etcd/kv/model.ts'
+
+import type { KvClient } from '#etcd/kv/client.ts'
+import { prefixRange } from '#etcd/kv/model.ts'
 import { directClient } from '../keys/client.ts'
 import type { Site } from '../support/site.ts'
 

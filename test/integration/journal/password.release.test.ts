@@ -1,7 +1,9 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
+
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { auth, firstPassword, runWith } from '../login/passwords.ts'
 import { runUnit, warningsOf } from '../support/backups.ts'

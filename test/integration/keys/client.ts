@@ -1,8 +1,9 @@
 import { connect } from 'node:tls'
-import { KvClient } from '../../../src/etcd/kv/client.ts'
-import { Grpc } from '../../../src/etcd/kv/grpc.ts'
-import { prefixRange, type Write } from '../../../src/etcd/kv/model.ts'
-import type { KeysRestoredJson } from '../../../src/features/keys/restore/apply.ts'
+
+import { KvClient } from '#etcd/kv/client.ts'
+import { Grpc } from '#etcd/kv/grpc.ts'
+import { prefixRange, type Write } from '#etcd/kv/model.ts'
+import type { KeysRestoredJson } from '#features/keys/restore/apply.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { labHost } from '../../lab/lab.ts'
 import { clientsOf } from '../support/cluster.ts'

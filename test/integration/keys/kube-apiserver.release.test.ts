@@ -1,6 +1,7 @@
 import pLimit from 'p-limit'
 import { expect, onTestFinished, test } from 'vitest'
-import type { KeysLogJson } from '../../../src/features/keys/log/text.ts'
+
+import type { KeysLogJson } from '#features/keys/log/text.ts'
 import { labHost, labReset } from '../../lab/lab.ts'
 import { members, settingsFor } from '../clients/programs.ts'
 import { canGetApiserver, startApiserver } from '../support/kube-apiserver.ts'

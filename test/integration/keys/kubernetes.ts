@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { expect } from 'vitest'
+
 import { askApiserver } from '../support/kube-apiserver.ts'
 
 export const ask = askApiserver.bind(undefined, 'node4')

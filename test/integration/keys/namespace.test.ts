@@ -1,8 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { KeysDiffJson } from '../../../src/features/keys/diff.ts'
-import type { KeysLogJson } from '../../../src/features/keys/log/text.ts'
+
+import type { KeysDiffJson } from '#features/keys/diff.ts'
+import type { KeysLogJson } from '#features/keys/log/text.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
 import { expectSaved, runUnit } from '../support/backups.ts'

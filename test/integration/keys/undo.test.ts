@@ -1,11 +1,13 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import type { KvClient } from '../../../src/etcd/kv/client.ts'
-import type { KeysDiffJson } from '../../../src/features/keys/diff.ts'
-import type { KeyJson } from '../../../src/features/keys/get.ts'
-import type { KeysLogJson } from '../../../src/features/keys/log/text.ts'
+
+import type { KvClient } from '#etcd/kv/client.ts'
+import type { KeysDiffJson } from '#features/keys/diff.ts'
+import type { KeyJson } from '#features/keys/get.ts'
+import type { KeysLogJson } from '#features/keys/log/text.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { expectSaved, listedBackups, runUnit } from '../support/backups.ts'

@@ -1,4 +1,5 @@
 import { readdirSync } from 'node:fs'
+
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 
 /**

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import type { RunEvent } from '../../../src/engine/events.ts'
+
+import type { RunEvent } from '#engine/events.ts'
 import { eventOnLine } from '../../instruments/kill-events.ts'
 import { rememberRun } from '../../instruments/recent-runs.ts'
 

@@ -1,6 +1,9 @@
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { ClusterStatus } from '#features/status/model.ts'
+import { suggestionsOf } from '../../instruments/check-suggestions.ts'
 import type { Tls } from '../../instruments/grpc.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
@@ -9,7 +12,6 @@ import { pollAsOutsider } from '../auth/outsider.ts'
 import { eventsOf, problemsOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { tlsOf } from '../support/store.ts'
-import { suggestionsOf } from '../../instruments/check-suggestions.ts'
 import { auth, firstPassword, runWith } from './passwords.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']

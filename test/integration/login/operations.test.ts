@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { hideHosts } from '../support/lost-hosts.ts'

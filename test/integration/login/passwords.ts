@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { eventText } from '../support/run-events.ts'

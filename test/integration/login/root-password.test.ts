@@ -1,6 +1,8 @@
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { TlsOptions } from '../../../src/inventory/define.ts'
+
+import type { TlsOptions } from '#inventory/define.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { runUnit, stopTimer } from '../support/backups.ts'
 import { problemsOf, summaryOf } from '../support/run-events.ts'

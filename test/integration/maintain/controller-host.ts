@@ -1,11 +1,12 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
+import type { Inventory } from '#inventory/define.ts'
 import { root } from '../../docs/pages.ts'
 import { hostOutput, labHost, stateFiles, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
 import { unpackedPackages } from '../../lab/releases/unpacked.ts'
 import { architecture } from '../../lab/releases/versions.ts'
-import type { Inventory } from '../../../src/inventory/define.ts'
 import { tarballOf } from '../support/site.ts'
 
 /** A space and a percent sign, which units and crontabs must quote. */

@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { hostOutput } from '../../lab/lab.ts'
 import { putMegabytes } from '../support/fill-database.ts'
 

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import type { MaintainJson } from '../../../src/features/maintain/command.ts'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { MaintainJson } from '#features/maintain/command.ts'
+import type { ClusterStatus } from '#features/status/model.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { footprints } from '../support/footprint.ts'

@@ -1,7 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
+
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
 import { makeController, siteFolder } from './controller-host.ts'
 

@@ -2,9 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import type { HistoryJson } from '../../../src/features/history/command.ts'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { HistoryJson } from '#features/history/command.ts'
+import type { ClusterStatus } from '#features/status/model.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder, type Clients } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'

@@ -1,4 +1,4 @@
-import type { Inventory, NodeOptions, NodeSshOptions } from '../../../src/inventory/define.ts'
+import type { Inventory, NodeOptions, NodeSshOptions } from '#inventory/define.ts'
 import { labHost, nodes, type NodeName } from '../../lab/lab.ts'
 import { newSite, type Site } from '../support/site.ts'
 import type { Values } from './cells.ts'

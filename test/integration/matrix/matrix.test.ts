@@ -1,13 +1,14 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, labUp, nodes, onHost, type NodeName } from '../../lab/lab.ts'
-import { wantedReleases, minorOf } from '../../lab/releases/versions.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
-import { cellSite, hostsOf, placesOf } from './cell-site.ts'
-import { allCells, usualCells, type Cell, type Values } from './cells.ts'
+import { wantedReleases, minorOf } from '../../lab/releases/versions.ts'
+import { eventText, problemsOf, problemText, stoppedMembers, summaryOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
-import { eventText, problemsOf, problemText, stoppedMembers, summaryOf } from '../support/run-events.ts'
+import { cellSite, hostsOf, placesOf } from './cell-site.ts'
+import { allCells, usualCells, type Cell, type Values } from './cells.ts'
 
 const others = allCells.filter(({ name }) => !usualCells.some((usual) => usual.name === name))
 const cells = cases(usualCells, others)

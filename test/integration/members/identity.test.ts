@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { wantedReleases } from '../../lab/releases/versions.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { newSite, type Site } from '../support/site.ts'
 import { expectDone, eventText, problemText } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
 const otherVersions = wantedReleases.map((each): string => each.version).filter((each) => each !== '3.6.17')

@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs'
+
 import { afterEach, expect, test, vi } from 'vitest'
-import { initialSettings } from '../../../src/features/cluster/init/settings.ts'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
-import { atLeast } from '../../../src/etcd/releases/versions.ts'
+
+import { atLeast } from '#etcd/releases/versions.ts'
+import { initialSettings } from '#features/cluster/init/settings.ts'
+import type { ClusterStatus } from '#features/status/model.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'

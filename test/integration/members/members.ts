@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { hostOutput, labHost, onHost, type NodeName } from '../../lab/lab.ts'
 import { lockIsFree } from '../kill/leftovers.ts'
 import { expectHealthy } from '../support/cluster.ts'

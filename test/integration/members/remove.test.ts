@@ -1,17 +1,19 @@
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { RunEvent } from '../../../src/engine/events.ts'
+
+import type { RunEvent } from '#engine/events.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { countEvents } from '../../instruments/kill-events.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, killHost, labHost, onHost, spareAddress, startHost, type NodeName } from '../../lab/lab.ts'
-import { expectCleanedUp } from '../support/expect-cleaned-up.ts'
 import { clientsAt, leadership } from '../support/cluster.ts'
+import { expectCleanedUp } from '../support/expect-cleaned-up.ts'
 import { loseHost } from '../support/lose-host.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import type { Site } from '../support/site.ts'
 import { eventsOf, expectDone, notesOf, summaryOf, eventText, problemText } from '../support/run-events.ts'
+import type { Site } from '../support/site.ts'
 import { untilAllHealthy, untilHealthy } from '../support/until-healthy.ts'
 import { expectIntact, listedMembers, untilBooted } from './members.ts'
 

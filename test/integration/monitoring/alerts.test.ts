@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { hostOutput } from '../../lab/lab.ts'
 import { gatewayOf } from '../support/gateway.ts'
 import { expectDone } from '../support/run-events.ts'

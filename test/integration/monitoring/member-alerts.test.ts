@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { cutPort, healPorts, hostOutput, labHost } from '../../lab/lab.ts'
 import { gatewayOf } from '../support/gateway.ts'
 import { patiently } from './prometheus.ts'

@@ -1,7 +1,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
 import { stringify } from 'yaml'
+
 import { newSite } from '../support/site.ts'
 import { prometheusPackages, promtool, writeMonitoring } from './prometheus.ts'
 

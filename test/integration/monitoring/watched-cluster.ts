@@ -1,5 +1,6 @@
 import { expect, onTestFinished, type TestContext } from 'vitest'
-import type { Inventory } from '../../../src/inventory/define.ts'
+
+import type { Inventory } from '#inventory/define.ts'
 import { labReset, type NodeName } from '../../lab/lab.ts'
 import { expectDone } from '../support/run-events.ts'
 import { newSite } from '../support/site.ts'

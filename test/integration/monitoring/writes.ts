@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { gatewayOf } from '../support/gateway.ts'
 import type { Site } from '../support/site.ts'
 

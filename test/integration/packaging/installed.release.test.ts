@@ -2,7 +2,9 @@ import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wri
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
+
 import manifest from '../../../package.json' with { type: 'json' }
 import type { Architecture } from '../../../packaging/architectures.ts'
 import { writeTree } from '../../../packaging/tree.ts'

@@ -2,8 +2,10 @@ import { execFileSync } from 'node:child_process'
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { ClusterStatus } from '#features/status/model.ts'
 import type { Tls } from '../../instruments/grpc.ts'
 import { buildReleasedProgram, hasReleasedCommits, type ReleasedProgram } from '../../instruments/released-program.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'

@@ -1,8 +1,10 @@
 import { copyFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { startRecorder } from '../../instruments/recorder.ts'
+
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
+import { startRecorder } from '../../instruments/recorder.ts'
 import {
   buildReleasedProgram,
   hasReleasedCommits,
@@ -11,12 +13,12 @@ import {
 } from '../../instruments/released-program.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
-import { clientsOf, expectHealthy } from '../support/cluster.ts'
-import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
-import { storeOf } from '../support/store.ts'
 import { ageCertificates } from '../maintain/age-certificates.ts'
-import { newSite, type Site } from '../support/site.ts'
+import { clientsOf, expectHealthy } from '../support/cluster.ts'
 import { expectDone, eventText } from '../support/run-events.ts'
+import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
+import { newSite, type Site } from '../support/site.ts'
+import { storeOf } from '../support/store.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 

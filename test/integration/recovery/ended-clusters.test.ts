@@ -1,6 +1,8 @@
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { ClusterStatus } from '#features/status/model.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { hideHosts } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'

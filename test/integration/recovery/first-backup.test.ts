@@ -1,9 +1,11 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { BackupsJson } from '../../../src/features/backups/list.ts'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { BackupsJson } from '#features/backups/list.ts'
+import type { ClusterStatus } from '#features/status/model.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { listedBackups, runUnit, warningsOf } from '../support/backups.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -71,5 +73,5 @@ test('the writes right after a restore survive the loss of all hosts', long, asy
 })
 
 async function clusterId(): Promise<string | undefined> {
-  return (await storeOf(site)).formed?.clusterId
+  return (await storeOf(site)).records.formed?.clusterId
 }

@@ -1,5 +1,7 @@
 import { join } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
+
 import { hostOutput, labHost } from '../../lab/lab.ts'
 import { clientsOf } from '../support/cluster.ts'
 import { expectEqualVoters, expectWritten, makeLarge, writeEverywhere } from '../support/large-database.ts'

@@ -1,6 +1,8 @@
 import { statSync } from 'node:fs'
+
 import { expect, onTestFinished, test } from 'vitest'
-import { snapshotStatus } from '../../../src/etcd/snapshot/snapshot-status.ts'
+
+import { snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { expectEqualVoters, makeLarge } from '../support/large-database.ts'
 import { ownEtcdctl, untilLeaderless } from '../support/lost-hosts.ts'

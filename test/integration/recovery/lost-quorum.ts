@@ -1,5 +1,6 @@
 import { expect, onTestFinished } from 'vitest'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { ClusterStatus } from '#features/status/model.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { clientsAt } from '../support/cluster.ts'

@@ -1,7 +1,9 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { ClusterStatus } from '#features/status/model.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { putMegabytes } from '../support/fill-database.ts'
 import { hideHosts, nodesInFile, untilLeaderless } from '../support/lost-hosts.ts'

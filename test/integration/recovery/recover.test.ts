@@ -1,8 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
+
 import { expect, test } from 'vitest'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { ClusterStatus } from '#features/status/model.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { hostOutput, killHost, labHost, onHost, type NodeName } from '../../lab/lab.ts'
 import { bootHost } from '../support/boot-host.ts'
@@ -81,7 +83,7 @@ test('one survivor forms a new cluster, and the dead hosts are stopped when they
   await expectDone(site.run(['member remove', 'node2']))
   await expectDone(site.run(['member remove', labHost('node3').address]))
   for (const host of lost) expect(await hostOutput(host, 'pgrep -x etcd; ls /var/lib/etcd')).toMatch(/^member\.2\S+\n$/)
-  expect((await storeOf(site)).ended).toEqual([])
+  expect((await storeOf(site)).records.ended).toEqual([])
   expectUnharmed(await writer.stop(), { longestGapMs: 5000 })
   site.edit({})
   await expectDone(site.run(['member add', ...lost, '--yes']))

@@ -1,5 +1,7 @@
 import { readFileSync } from 'node:fs'
+
 import { expect, onTestFinished, test } from 'vitest'
+
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { cutPort, healPorts, hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { clientsAt } from '../support/cluster.ts'
@@ -60,7 +62,7 @@ test(
     await expectEnd(site, ['up'], 1, new RegExp(`rename its data: etcd-deploy member remove ${address}`))
     await expectEnd(site, ['member remove', address], 0, /old data is kept/)
     await expectEnd(site, ['member remove', labHost('node4').address], 0, /no longer recorded/)
-    expect((await storeOf(site)).ended).toMatchObject([{ name: 'node5' }])
+    expect((await storeOf(site)).records.ended).toMatchObject([{ name: 'node5' }])
     expect(await statusOf(site)).toMatchObject({ exitCode: 0, quorum: { healthy: 3 } })
   },
 )

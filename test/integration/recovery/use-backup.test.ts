@@ -1,6 +1,8 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
+
 import { hostOutput } from '../../lab/lab.ts'
 import { stopTimer } from '../support/backups.ts'
 import { expectEnd } from '../support/restores.ts'

@@ -1,8 +1,10 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { Inventory } from '../../../src/inventory/define.ts'
+
+import type { Inventory } from '#inventory/define.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'

@@ -1,8 +1,10 @@
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
-import { noColors } from '../../../src/ui/colors.ts'
-import { plainRenderer } from '../../../src/ui/plain.ts'
+
+import { noColors } from '#ui/colors.ts'
+import { plainRenderer } from '#ui/plain.ts'
 import { labHost, labReset } from '../../lab/lab.ts'
 import { eventsOf, eventText, expectDone } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'

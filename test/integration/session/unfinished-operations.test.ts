@@ -1,14 +1,15 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
-import { writeOperation } from '../../../src/state/record-file.ts'
-import { loadInventory } from '../../../src/inventory/load.ts'
+import { loadInventory } from '#inventory/load.ts'
+import { writeOperation } from '#state/record-file.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import type { Site } from '../support/site.ts'
 import { expectDone, notesOf, eventText, problemText } from '../support/run-events.ts'
+import type { Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site

@@ -1,5 +1,7 @@
 import { dirname } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
+
 import { etcdApi } from '../../instruments/etcd-api.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { preparePkiTools, type PkiTools } from '../../lab/releases/pki-tools.ts'

@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
+
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { labHost, labReset, type NodeName } from '../../lab/lab.ts'

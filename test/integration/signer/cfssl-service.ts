@@ -3,8 +3,10 @@ import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
+
 import { expect, vi } from 'vitest'
-import type { SignerOptions } from '../../../src/inventory/define.ts'
+
+import type { SignerOptions } from '#inventory/define.ts'
 import { LabError, run } from '../../lab/process.ts'
 import { preparePkiTools } from '../../lab/releases/pki-tools.ts'
 import { companyCa, type CompanyCa } from '../../unit/pki/signer/company-ca.ts'

@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import type { SignerOptions } from '../../../src/inventory/define.ts'
-import { readCertificate, readCertificates } from '../../../src/pki/certificate.ts'
+
+import type { SignerOptions } from '#inventory/define.ts'
+import { readCertificate, readCertificates } from '#pki/certificate.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'

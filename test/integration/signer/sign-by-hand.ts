@@ -1,5 +1,6 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { asWindowsSaves } from '../../unit/pki/signer/as-windows-saves.ts'
 import type { CompanyCa } from '../../unit/pki/signer/company-ca.ts'
 

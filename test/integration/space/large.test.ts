@@ -2,7 +2,9 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+
 import { program } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { putMegabytes } from '../support/fill-database.ts'

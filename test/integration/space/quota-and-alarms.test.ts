@@ -1,6 +1,8 @@
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { ClusterStatus } from '#features/status/model.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { putMegabytes } from '../support/fill-database.ts'
 import { gatewayOf } from '../support/gateway.ts'

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { ClusterStatus } from '#features/status/model.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, onHost, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy, leadership } from '../support/cluster.ts'

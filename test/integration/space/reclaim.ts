@@ -1,5 +1,6 @@
 import { expect } from 'vitest'
-import type { SpaceJson } from '../../../src/features/space/report.ts'
+
+import type { SpaceJson } from '#features/space/report.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import type { NodeName } from '../../lab/lab.ts'
 import { eventText } from '../support/run-events.ts'

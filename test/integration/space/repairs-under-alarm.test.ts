@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { SpaceJson } from '../../../src/features/space/report.ts'
+
+import type { SpaceJson } from '#features/space/report.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, onHost, type NodeName } from '../../lab/lab.ts'
 import { putMegabytes } from '../support/fill-database.ts'

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { unpackedPackages } from '../../lab/releases/unpacked.ts'
 
 /** Decrypts a state with Debian's age, and unpacks it into the directory. */

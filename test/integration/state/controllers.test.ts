@@ -11,8 +11,10 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { Inventory } from '../../../src/inventory/define.ts'
+
+import type { Inventory } from '#inventory/define.ts'
 import type { Tls } from '../../instruments/grpc.ts'
 import { runEtcdDeploy, type Run, type RunOptions } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, stateFiles, type NodeName } from '../../lab/lab.ts'

@@ -1,10 +1,11 @@
 import { randomBytes } from 'node:crypto'
-import { Secret } from '../../../src/base/secret.ts'
-import { newKey } from '../../../src/features/state/format/keyring.ts'
-import { sealState } from '../../../src/features/state/format/stored.ts'
-import { longestHistory } from '../../../src/features/state/history.ts'
-import type { Inventory } from '../../../src/inventory/define.ts'
-import { firstState, stateText } from '../../../src/pki/state.ts'
+
+import { Secret } from '#base/secret.ts'
+import { newKey } from '#features/state/format/keyring.ts'
+import { sealState } from '#features/state/format/stored.ts'
+import { longestHistory } from '#features/state/history.ts'
+import type { Inventory } from '#inventory/define.ts'
+import { firstState, stateText } from '#pki/state.ts'
 
 /** Makes the authentic state of a cluster with a long life, whose inventory runs `code` when it is imported. */
 export async function earlierState(value: Inventory, code: string, passphrase: string): Promise<Buffer> {

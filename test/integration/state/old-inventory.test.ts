@@ -1,7 +1,9 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
+
 import { suggestionsOf } from '../../instruments/check-suggestions.ts'
 import { program } from '../../instruments/run-cli.ts'
 import { labReset } from '../../lab/lab.ts'

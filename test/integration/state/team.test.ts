@@ -2,8 +2,10 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { TlsOptions } from '../../../src/inventory/define.ts'
+
+import type { TlsOptions } from '#inventory/define.ts'
 import { suggestionsOf } from '../../instruments/check-suggestions.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, stateFiles, type NodeName } from '../../lab/lab.ts'

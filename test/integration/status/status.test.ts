@@ -1,8 +1,10 @@
 import { chmodSync, renameSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { ClusterStatus, MemberStatus } from '../../../src/features/status/model.ts'
-import { openPki } from '../../../src/pki/open.ts'
+
+import type { ClusterStatus, MemberStatus } from '#features/status/model.ts'
+import { openPki } from '#pki/open.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, killHost, labReset, onHost, startHost, type NodeName } from '../../lab/lab.ts'
 import { footprints } from '../support/footprint.ts'

@@ -1,6 +1,8 @@
 import { spawn } from 'node:child_process'
+
 import { expect, onTestFinished } from 'vitest'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { ClusterStatus } from '#features/status/model.ts'
 import { program } from '../../instruments/run-cli.ts'
 import type { Site } from '../support/site.ts'
 

@@ -1,6 +1,7 @@
 import { expect } from 'vitest'
-import type { BackupsJson } from '../../../src/features/backups/list.ts'
-import type { ClusterStatus } from '../../../src/features/status/model.ts'
+
+import type { BackupsJson } from '#features/backups/list.ts'
+import type { ClusterStatus } from '#features/status/model.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { eventsOf } from './run-events.ts'

@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { controllerDisk, cutPower } from '../../lab/power.ts'
 import { mustRun } from '../../lab/process.ts'

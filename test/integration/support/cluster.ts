@@ -1,5 +1,5 @@
-import { openPki } from '../../../src/pki/open.ts'
-import { bundleOf } from '../../../src/pki/certificate.ts'
+import { bundleOf } from '#pki/certificate.ts'
+import { openPki } from '#pki/open.ts'
 import type { Clients } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import type { Site } from './site.ts'

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { docker } from '../../lab/docker.ts'
 import { cache } from '../../lab/folders.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'

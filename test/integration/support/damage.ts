@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 
 export const rightValue = 'value-of-the-majority'

@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { etcdApi } from '../../instruments/etcd-api.ts'
 import type { Tls } from '../../instruments/grpc.ts'
 import type { Clients } from '../../instruments/recorder.ts'

@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 
 /** Expects that no process and no unit of etcd is left on the host, but its data. */

@@ -1,9 +1,10 @@
 import { expect } from 'vitest'
+
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { lockIsFree, temporaryIn } from '../kill/leftovers.ts'
 import { expectHealthy } from './cluster.ts'
-import type { Site } from './site.ts'
 import { summaryOf, eventText } from './run-events.ts'
+import type { Site } from './site.ts'
 
 /** Expects that `up` succeeds after the repair, that another `up` changes nothing, and that the failed run left nothing. */
 export async function expectRepaired(site: Site): Promise<void> {

@@ -1,5 +1,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { mustRun } from '../../lab/process.ts'
 import type { PkiTools } from '../../lab/releases/pki-tools.ts'
 

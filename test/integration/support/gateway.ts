@@ -1,4 +1,5 @@
 import { request } from 'node:https'
+
 import { labHost } from '../../lab/lab.ts'
 import { clientsOf } from './cluster.ts'
 import type { Site } from './site.ts'

@@ -1,5 +1,5 @@
-import { logIn, runOptions, target } from '../host/lab-hosts.ts'
 import type { NodeName } from '../../lab/lab.ts'
+import { logIn, runOptions, target } from '../host/lab-hosts.ts'
 
 /** Holds the lock of a host, like another controller, until the test has finished. */
 export async function holdLock(node: NodeName, holder: string, finished: (close: () => void) => void): Promise<void> {

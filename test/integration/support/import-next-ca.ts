@@ -1,10 +1,11 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { makeCa } from '../../../src/pki/ca.ts'
+
+import { makeCa } from '#pki/ca.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
+import { expectDone } from './run-events.ts'
 import type { Site } from './site.ts'
 import { storeOf } from './store.ts'
-import { expectDone } from './run-events.ts'
 
 /** Imports a new external CA as the target of the next rotation, because etcd-deploy creates at most one CA an hour. */
 export async function importNextCa(site: Site): Promise<number> {

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs'
 import { request } from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+
 import { cache } from '../../lab/folders.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'

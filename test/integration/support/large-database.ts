@@ -1,6 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { expect } from 'vitest'
+
 import { targetsOf, type Clients } from '../../instruments/recording.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { clientsOf } from './cluster.ts'

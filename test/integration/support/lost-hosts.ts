@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import type { Site } from './site.ts'
 import { untilHealthy } from './until-healthy.ts'

@@ -1,6 +1,6 @@
 import { labReset, type NodeName } from '../../lab/lab.ts'
-import { newSite, type Site, type SiteOptions } from './site.ts'
 import { expectDone } from './run-events.ts'
+import { newSite, type Site, type SiteOptions } from './site.ts'
 
 /** Resets the hosts and forms a new cluster on them. */
 export async function newCluster(hosts: readonly NodeName[], options: Partial<SiteOptions> = {}): Promise<Site> {

@@ -1,7 +1,9 @@
 import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, rename } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { expect } from 'vitest'
+
 import { cache } from '../../lab/folders.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'

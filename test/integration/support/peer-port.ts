@@ -1,4 +1,5 @@
 import { get } from 'node:https'
+
 import type { Tls } from '../../instruments/grpc.ts'
 import { labHost, type NodeName } from '../../lab/lab.ts'
 

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { docker } from '../../lab/docker.ts'
 import { labHost, startHost, type NodeName } from '../../lab/lab.ts'
 

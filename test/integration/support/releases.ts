@@ -1,5 +1,7 @@
 import { readFileSync } from 'node:fs'
+
 import { expect } from 'vitest'
+
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'

@@ -1,6 +1,8 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+
 import { expect, onTestFinished } from 'vitest'
+
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'

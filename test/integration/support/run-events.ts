@@ -1,6 +1,7 @@
 import { expect } from 'vitest'
-import type { RunEvent, RunSummary } from '../../../src/engine/events.ts'
-import type { ErrorJson } from '../../../src/base/errors.ts'
+
+import type { ErrorJson } from '#base/errors.ts'
+import type { RunEvent, RunSummary } from '#engine/events.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 
 export async function expectDone(running: Promise<Run>): Promise<void> {

@@ -1,4 +1,5 @@
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+
 import { docker } from '../../lab/docker.ts'
 import { labHost, type NodeName } from '../../lab/lab.ts'
 

@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { bundleOf } from '../../../src/pki/certificate.ts'
-import { openPki } from '../../../src/pki/open.ts'
-import type { PkiStore, StoredLeaf } from '../../../src/pki/store.ts'
+
+import { bundleOf } from '#pki/certificate.ts'
+import { openPki } from '#pki/open.ts'
+import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import type { Tls } from '../../instruments/grpc.ts'
 import type { Site } from './site.ts'
 

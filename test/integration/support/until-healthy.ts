@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import type { NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from './cluster.ts'
 

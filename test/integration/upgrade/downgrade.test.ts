@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs'
+
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
-import { initialSettings } from '../../../src/features/cluster/init/settings.ts'
+
+import { initialSettings } from '#features/cluster/init/settings.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { startReleaseServer, type ReleaseServer } from '../../lab/releases/server.ts'
 import { leadership } from '../support/cluster.ts'

@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'

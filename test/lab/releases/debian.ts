@@ -1,5 +1,6 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { debianMissing } from '../debian.ts'
 import { LabError, mustRun } from '../process.ts'
 import { ownApt } from './apt.ts'

@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { EnvHttpProxyAgent, fetch } from 'undici'
+
 import { LabError } from '../process.ts'
 import { tarballName } from './versions.ts'
 

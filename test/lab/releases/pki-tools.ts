@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+
 import { unpackedPackages } from './unpacked.ts'
 import { architecture } from './versions.ts'
 

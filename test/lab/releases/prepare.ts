@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs'
 import { copyFile, mkdir, mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import pLimit from 'p-limit'
-import { goBuild } from '../../../src/binaries/go-build.ts'
-import { DeployError } from '../../../src/base/errors.ts'
+
+import { DeployError } from '#base/errors.ts'
+import { goBuild } from '#binaries/go-build.ts'
 import { folders } from '../folders.ts'
 import { LabError } from '../process.ts'
 import { debianRelease } from './debian.ts'

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { debianMissing } from '../debian.ts'
 import { cache } from '../folders.ts'
 import { mustRun } from '../process.ts'

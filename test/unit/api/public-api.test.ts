@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 
-import * as former from '../../../src/api/former-names.ts'
+import * as former from '#api/former-names.ts'
+import * as internal from '#api/internal-exports.ts'
 import * as api from '../../../src/index.ts'
-import * as internal from '../../../src/api/internal-exports.ts'
 import { read } from '../../docs/pages.ts'
 
 test('docs/playbooks.md describes each export, except internal ones and old names', () => {

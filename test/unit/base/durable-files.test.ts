@@ -1,8 +1,10 @@
 import { existsSync, mkdtempSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { expect, it } from 'vitest'
-import { appendToFile, makeDirectory } from '../../../src/base/durable-files.ts'
+
+import { appendToFile, makeDirectory } from '#base/durable-files.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'make-directory-'))
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { DeployError } from '../../../src/base/errors.ts'
+
+import { DeployError } from '#base/errors.ts'
 
 /** As etcdctl 3.6.17 and 3.7.4 print it. */
 const warningAbout = (variable: string): string =>

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { nearest } from '../../../src/base/nearest.ts'
+
+import { nearest } from '#base/nearest.ts'
 
 const words = ['quota-backend-bytes', 'heartbeat-interval', 'election-timeout', 'name', 'logger', 'log-level']
 

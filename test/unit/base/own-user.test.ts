@@ -1,7 +1,8 @@
 import { homedir, type userInfo } from 'node:os'
+
 import { expect, test, vi } from 'vitest'
 
-import { ownUser } from '../../../src/base/own-user.ts'
+import { ownUser } from '#base/own-user.ts'
 
 vi.mock('node:os', async (original) => ({
   ...(await original<object>()),

@@ -1,7 +1,9 @@
 import { execFileSync } from 'node:child_process'
+
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { quote, quoteFileName, quoteIfNeeded } from '../../../src/base/quote.ts'
+
+import { quote, quoteFileName, quoteIfNeeded } from '#base/quote.ts'
 
 describe('quote', () => {
   it.each(['dash', 'bash'])('%s reads every quoted string unchanged', (shell) => {

@@ -2,8 +2,10 @@ import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+
 import { expect, test } from 'vitest'
-import { shellFile } from '../../../src/base/shell-file.ts'
+
+import { shellFile } from '#base/shell-file.ts'
 
 test('includes sourced files, and removes the comments at the top', () => {
   const folder = mkdtempSync(join(tmpdir(), 'shell-file-'))

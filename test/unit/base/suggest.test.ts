@@ -1,11 +1,13 @@
 import { execFileSync } from 'node:child_process'
 import { setImmediate } from 'node:timers/promises'
+
 import fc from 'fast-check'
 import { afterEach, expect, test } from 'vitest'
-import { storedSuggestion, suggest, suggestAsIs, suggestFor, suggestingFor, words } from '../../../src/base/suggest.ts'
-import { finishCommand } from '../../../src/engine/operation.ts'
-import { abortLine } from '../../../src/preflight/unfinished.ts'
-import { jsonText } from '../../../src/ui/json.ts'
+
+import { storedSuggestion, suggest, suggestAsIs, suggestFor, suggestingFor, words } from '#base/suggest.ts'
+import { finishCommand } from '#engine/operation.ts'
+import { abortLine } from '#preflight/unfinished.ts'
+import { jsonText } from '#ui/json.ts'
 
 afterEach(() => suggestFor(undefined))
 

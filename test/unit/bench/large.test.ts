@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { largeText } from '../../../bench/large/report.ts'
 import { mergeRows, targetOf, type Cell, type LargeRow } from '../../../bench/large/rows.ts'
 import { figure } from '../../../bench/median.ts'

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { figure, median } from '../../../bench/median.ts'
 
 test.each([

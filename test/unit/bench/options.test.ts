@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { benchOptions, parts } from '../../../bench/options.ts'
 
 test('without options everything but the slowest parts is measured', () => {

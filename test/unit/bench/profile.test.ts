@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { freshPhasesOf, lookPhasesOf, rotatePhasesOf, type ToldEvent } from '../../../bench/profile.ts'
 
 const at = (seconds: number): { time: string } => ({ time: new Date(seconds * 1000).toISOString() })

@@ -1,6 +1,8 @@
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+
 import { expect, onTestFinished, test } from 'vitest'
+
 import { startRelay, type Relay } from '../../../bench/relay.ts'
 
 /** Connects through a relay to a server that returns all data. */

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { figure } from '../../../bench/median.ts'
 import { reportText } from '../../../bench/report.ts'
 import type { Measured } from '../../../bench/situation.ts'

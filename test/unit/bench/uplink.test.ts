@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { uplink } from '../../../bench/uplink.ts'
 
 test('bytes leave one after the other at the rate of the link', () => {

@@ -1,8 +1,9 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
 
-import { checkVersion } from '../../../src/binaries/check-version.ts'
+import { checkVersion } from '#binaries/check-version.ts'
 import { temporaryFolder } from './fakes.ts'
 
 /** A program as Go links it: its strings in a row, and for each one a pointer and a length. */

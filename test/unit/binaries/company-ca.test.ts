@@ -10,9 +10,9 @@ import { text } from 'node:stream/consumers'
 
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 
-import type { KeyPair } from '../../../src/pki/ca.ts'
-import { makeLeaf } from '../../../src/pki/leaf.ts'
-import { sansOf } from '../../../src/pki/sans.ts'
+import type { KeyPair } from '#pki/ca.ts'
+import { makeLeaf } from '#pki/leaf.ts'
+import { sansOf } from '#pki/sans.ts'
 import { leafRequest, sampleCa } from '../pki/samples.ts'
 import { temporaryFolder } from './fakes.ts'
 

@@ -1,12 +1,12 @@
-import { connect } from 'node:net'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { readFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import { connect } from 'node:net'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 
-import { openWeb, type Web } from '../../../src/binaries/download.ts'
+import { openWeb, type Web } from '#binaries/download.ts'
 import { failure } from './failure.ts'
 import { closedServer, release, serve, serveFiles, sha256, temporaryFolder } from './fakes.ts'
 

@@ -1,5 +1,6 @@
 import { expect } from 'vitest'
-import { DeployError } from '../../../src/base/errors.ts'
+
+import { DeployError } from '#base/errors.ts'
 
 /** Returns the error of a rejected promise. */
 export async function failure(promise: Promise<unknown>): Promise<DeployError> {

@@ -1,7 +1,9 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { afterEach, expect, test, vi } from 'vitest'
-import { cachedBinaries, getBinaries, type BinaryRequest } from '../../../src/binaries/get.ts'
+
+import { cachedBinaries, getBinaries, type BinaryRequest } from '#binaries/get.ts'
 import { failure } from './failure.ts'
 import { amd64, arm64, elf, temporaryFolder } from './fakes.ts'
 

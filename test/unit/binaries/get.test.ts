@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto'
 import { spawn } from 'node:child_process'
+import { createHash } from 'node:crypto'
 import { readdir, readFile, stat, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -7,9 +7,9 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 
 import { describe, expect, test } from 'vitest'
 
-import { getBinaries, type Binaries } from '../../../src/binaries/get.ts'
-import type { BinaryFiles } from '../../../src/binaries/cache.ts'
-import type { BinarySource } from '../../../src/inventory/model.ts'
+import type { BinaryFiles } from '#binaries/cache.ts'
+import { getBinaries, type Binaries } from '#binaries/get.ts'
+import type { BinarySource } from '#inventory/model.ts'
 import { failure } from './failure.ts'
 import { amd64, arm64, elf, release, serve, serveFiles, sha256, tar, temporaryFolder, type Packed } from './fakes.ts'
 

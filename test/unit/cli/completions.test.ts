@@ -1,7 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterAll, expect, test } from 'vitest'
+
 import { minimal } from '../inventory/samples.ts'
 import { toldBy } from './local-hosts.ts'
 

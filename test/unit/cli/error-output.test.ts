@@ -1,9 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import type { CommonOptions } from '../../../src/session/options.ts'
-import { plan } from '../../../src/features/cluster/plan.ts'
-import { snapshotSave } from '../../../src/features/backups/snapshot/save.ts'
-import { status } from '../../../src/features/status/command.ts'
-import { up } from '../../../src/features/cluster/up.ts'
+
+import { snapshotSave } from '#features/backups/snapshot/save.ts'
+import { plan } from '#features/cluster/plan.ts'
+import { up } from '#features/cluster/up.ts'
+import { status } from '#features/status/command.ts'
+import type { CommonOptions } from '#session/options.ts'
 
 const missing = '/nowhere/inventory.ts'
 let output: { stdout: string; stderr: string }

@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import type { Connection, Host, Script } from '../../../src/host/host.ts'
-import { etcdProbe, hostProbe } from '../../../src/observe/probe/host.ts'
-import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import type { Connection, Host, Script } from '#host/host.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { etcdProbe, hostProbe } from '#observe/probe/host.ts'
 
 interface FakeFile {
   type: 'directory' | 'regular file'

@@ -1,9 +1,10 @@
 import type { CommandUnknownOpts } from '@commander-js/extra-typings'
 import { describe, expect, test } from 'vitest'
-import { program } from '../../../src/cli/program.ts'
-import { callable } from '../../../src/cli/unknown-command.ts'
-import { commandTraits, declaredCommands } from '../../../src/engine/command-traits.ts'
-import { wholeName } from '../../../src/session/command-options.ts'
+
+import { program } from '#cli/program.ts'
+import { callable } from '#cli/unknown-command.ts'
+import { commandTraits, declaredCommands } from '#engine/command-traits.ts'
+import { wholeName } from '#session/command-options.ts'
 
 function helpOf(command: CommandUnknownOpts): string {
   let text = ''

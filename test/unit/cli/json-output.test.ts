@@ -1,20 +1,21 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { Ajv } from 'ajv'
 import { afterAll, afterEach, beforeEach, expect, test, vi } from 'vitest'
 
+import type { JsonOutput } from '#cli/json-output.ts'
+import { connectAll } from '#host/connect.ts'
+import { loadInventory } from '#inventory/load.ts'
 import { jsonSchemas } from '../../../packaging/json-schemas.ts'
-import type { JsonOutput } from '../../../src/cli/json-output.ts'
-import { connectAll } from '../../../src/host/connect.ts'
-import { loadInventory } from '../../../src/inventory/load.ts'
-import { madePki, site } from '../features/certificates/certs/run.ts'
 import { databaseFile, keyValue, revisionKey, sealed } from '../etcd/bbolt-file.ts'
+import { madePki, site } from '../features/certificates/certs/run.ts'
 import { FakeCluster } from './fake-cluster.ts'
 import { inventoryFile, localHost, toldBy } from './local-hosts.ts'
 
-vi.mock('../../../src/host/connect.ts')
-vi.mock('../../../src/snapshots/take.ts', () => ({
+vi.mock('#host/connect.ts')
+vi.mock('#snapshots/take.ts', () => ({
   takeSnapshot: (_: unknown, file: string) =>
     Promise.resolve({ file, member: 'node1', revision: undefined, sizeBytes: 1, sha256: '0' }),
 }))

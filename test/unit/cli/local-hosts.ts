@@ -1,12 +1,14 @@
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { vi } from 'vitest'
-import { DeployError } from '../../../src/base/errors.ts'
-import { main } from '../../../src/cli/main.ts'
-import type { Connection, Host } from '../../../src/host/host.ts'
-import { streamCommand } from '../../../src/host/shell/stream.ts'
-import type { SshTarget } from '../../../src/inventory/model.ts'
+
+import { DeployError } from '#base/errors.ts'
+import { main } from '#cli/main.ts'
+import type { Connection, Host } from '#host/host.ts'
+import { streamCommand } from '#host/shell/stream.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { localShell } from '../host/local-shell.ts'
 
 /** Writes an inventory of three nodes, with other values from the test. */

@@ -1,8 +1,9 @@
 import { Command } from '@commander-js/extra-typings'
 import { expect, test } from 'vitest'
-import { commandGroups } from '../../../src/cli/overview.ts'
-import { program } from '../../../src/cli/program.ts'
-import { listingOf } from '../../../src/session/declare-command.ts'
+
+import { commandGroups } from '#cli/overview.ts'
+import { program } from '#cli/program.ts'
+import { listingOf } from '#session/declare-command.ts'
 
 const root = program('0.0.0', () => {})
 const lines = root

@@ -1,19 +1,20 @@
 import { mkdtempSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 
-import { changeIp } from '../../../src/features/addresses/command.ts'
-import { memberReplace } from '../../../src/features/members/replace.ts'
-import { upgrade } from '../../../src/features/upgrade/command.ts'
-import { connectAll } from '../../../src/host/connect.ts'
-import { loadInventory } from '../../../src/inventory/load.ts'
-import { upgradeProbe } from '../../../src/features/upgrade/probe.ts'
+import { changeIp } from '#features/addresses/command.ts'
+import { memberReplace } from '#features/members/replace.ts'
+import { upgrade } from '#features/upgrade/command.ts'
+import { upgradeProbe } from '#features/upgrade/probe.ts'
+import { connectAll } from '#host/connect.ts'
+import { loadInventory } from '#inventory/load.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { readOperation } from '#state/record-file.ts'
 import { FakeCluster } from './fake-cluster.ts'
-import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
-import { readOperation } from '../../../src/state/record-file.ts'
 
-vi.mock('../../../src/host/connect.ts')
+vi.mock('#host/connect.ts')
 
 const inventory = `export default {
   cluster: 'prod',

@@ -1,7 +1,8 @@
 import type { CommandUnknownOpts } from '@commander-js/extra-typings'
 import { expect, test } from 'vitest'
-import { program } from '../../../src/cli/program.ts'
-import { isList } from '../../../src/cli/repeated-options.ts'
+
+import { program } from '#cli/program.ts'
+import { isList } from '#cli/repeated-options.ts'
 import { below, misuse } from '../../docs/parse-call.ts'
 
 async function optionsOf(line: string): Promise<object> {

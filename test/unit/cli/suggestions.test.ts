@@ -1,7 +1,9 @@
 import { globSync, readFileSync } from 'node:fs'
+
 import { parse } from '@babel/parser'
 import { isFunction, traverse, type Node } from '@babel/types'
 import { expect, test } from 'vitest'
+
 import { commandNames, misuse } from '../../docs/parse-call.ts'
 
 // The tests on the lab also parse each suggestion that a run prints, with its real values: see run-cli.ts.

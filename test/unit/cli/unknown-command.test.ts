@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { main } from '../../../src/cli/main.ts'
+
+import { main } from '#cli/main.ts'
 
 let stderr: string
 let stdout: string

@@ -1,11 +1,13 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { createPki } from '../../../src/pki/open.ts'
-import { ClusterPki } from '../../../src/desired/cluster-pki.ts'
+
+import { ClusterPki } from '#desired/cluster-pki.ts'
+import { createPki } from '#pki/open.ts'
+import { openState } from '#state/state.ts'
 import { cluster, host } from '../observe/samples.ts'
-import { openState } from '../../../src/state/state.ts'
 
 const of = cluster({ tls: { mode: 'mutual' } })
 const observed = { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name)] as const)) }

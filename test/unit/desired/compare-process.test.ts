@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { differencesBetween } from '../../../src/desired/compare-process.ts'
+
+import { differencesBetween } from '#desired/compare-process.ts'
 
 test.each([
   ['ETCD_HEARTBEAT_INTERVAL', true],

@@ -1,13 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import {
-  bytesContent,
-  differing,
-  putFiles,
-  onceInstalled,
-  textFile,
-  type DesiredFile,
-} from '../../../src/desired/file.ts'
-import type { ObservedFile, ObservedState } from '../../../src/observe/state.ts'
+
+import { bytesContent, differing, putFiles, onceInstalled, textFile, type DesiredFile } from '#desired/file.ts'
+import type { ObservedFile, ObservedState } from '#observe/state.ts'
 import { cluster, stopped } from '../observe/samples.ts'
 
 const rights = { mode: 0o640, owner: 'root', group: 'etcd' }

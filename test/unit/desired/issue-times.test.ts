@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { issueTimes, refuseClockBefore, refuseWrongClock } from '../../../src/desired/issue-times.ts'
-import type { ObservedState } from '../../../src/observe/state.ts'
+
+import { issueTimes, refuseClockBefore, refuseWrongClock } from '#desired/issue-times.ts'
+import type { ObservedState } from '#observe/state.ts'
 import { cluster, host } from '../observe/samples.ts'
 
 const of = cluster()

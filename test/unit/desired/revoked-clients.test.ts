@@ -1,14 +1,16 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { beforeEach, expect, test } from 'vitest'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import type { PkiStore } from '../../../src/pki/store.ts'
-import { ClusterPki } from '../../../src/desired/cluster-pki.ts'
-import type { ObservedState } from '../../../src/observe/state.ts'
-import { isClientRevoked } from '../../../src/desired/revoked-clients.ts'
+
+import { ClusterPki } from '#desired/cluster-pki.ts'
+import { isClientRevoked } from '#desired/revoked-clients.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { openState } from '#state/state.ts'
 import { cluster, host } from '../observe/samples.ts'
-import { openState } from '../../../src/state/state.ts'
 
 const app = { name: 'app', kind: 'client' } as const
 let of: Cluster

@@ -1,8 +1,8 @@
-import type { Cluster } from '../../../src/inventory/model.ts'
-import type { ObservedState } from '../../../src/observe/state.ts'
-import type { DesiredState } from '../../../src/desired/state.ts'
-import { desiredMembers } from '../../../src/desired/build-members.ts'
-import type { Formation } from '../../../src/desired/formation.ts'
+import { desiredMembers } from '#desired/build-members.ts'
+import type { Formation } from '#desired/formation.ts'
+import type { DesiredState } from '#desired/state.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ObservedState } from '#observe/state.ts'
 
 /** The desired state of these hosts, with placeholders for certificates. The binaries are already installed. */
 export function desiredState(

@@ -1,7 +1,8 @@
 import type { CommanderError } from '@commander-js/extra-typings'
 import { describe, expect, test } from 'vitest'
+
+import { releaseUrls } from '#binaries/release.ts'
 import manifest from '../../../package.json' with { type: 'json' }
-import { releaseUrls } from '../../../src/binaries/release.ts'
 import { commandLines } from '../../docs/command-lines.ts'
 import { blocksOf, inlineCode, pages, type Placed } from '../../docs/pages.ts'
 import { commandNames, misuse } from '../../docs/parse-call.ts'

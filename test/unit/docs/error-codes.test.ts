@@ -1,6 +1,8 @@
 import { globSync, readFileSync } from 'node:fs'
+
 import { expect, test } from 'vitest'
-import { exitCode } from '../../../src/base/errors.ts'
+
+import { exitCode } from '#base/errors.ts'
 
 const general = Object.keys(exitCode).filter((name) => name !== 'done')
 

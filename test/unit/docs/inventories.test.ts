@@ -3,8 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { keysAt } from '../../../src/inventory/schema-keys.ts'
+
+import { keysAt } from '#inventory/schema-keys.ts'
 import { blocksOf, inlineCode, pages, type Placed } from '../../docs/pages.ts'
 
 /** Tests complete inventories, parts of one in a block, and parts in a sentence, except those with a placeholder. */

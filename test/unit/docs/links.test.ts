@@ -1,6 +1,8 @@
 import { existsSync, globSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
+
 import { expect, test } from 'vitest'
+
 import { anchorsOf, linksOf, pages, read, root } from '../../docs/pages.ts'
 
 const all = [...pages, 'CONTRIBUTING.md', 'CHANGELOG.md', 'SECURITY.md']

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+
 import { expect, test } from 'vitest'
 
 const repository = fileURLToPath(new URL('../../..', import.meta.url))

@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
+
 import { expect, test } from 'vitest'
 
 /** Words that make a sentence hard to understand, with plain ones. CONTRIBUTING.md has the glossary. */

@@ -13,13 +13,14 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+
 import { beforeEach, expect, test } from 'vitest'
 
-import { editInventoryFile } from '../../../src/editing/edit.ts'
-import type { RunEvent } from '../../../src/engine/events.ts'
-import type { InventoryEdit } from '../../../src/inventory/source/edit.ts'
-import { loadInventory } from '../../../src/inventory/load.ts'
-import type { Cluster } from '../../../src/inventory/model.ts'
+import { editInventoryFile } from '#editing/edit.ts'
+import type { RunEvent } from '#engine/events.ts'
+import { loadInventory } from '#inventory/load.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { InventoryEdit } from '#inventory/source/edit.ts'
 
 let folder: string
 let file: string

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { converge } from '../../../src/engine/run.ts'
+
+import { converge } from '#engine/run.ts'
 import { fewHosts, renewing } from './few-hosts.ts'
 
 test.each(['read', 'lock', 'change'])(

@@ -1,7 +1,7 @@
-import type { Change, Stage, Provider } from '../../../src/engine/playbook.ts'
-import type { RunContext } from '../../../src/engine/run-context.ts'
-import type { RunEvent } from '../../../src/engine/events.ts'
-import type { Host, RunOptions, Script } from '../../../src/host/host.ts'
+import type { RunEvent } from '#engine/events.ts'
+import type { Change, Stage, Provider } from '#engine/playbook.ts'
+import type { RunContext } from '#engine/run-context.ts'
+import type { Host, RunOptions, Script } from '#host/host.ts'
 
 /** The word of each host at the time of its reading. */
 export type Read = ReadonlyMap<string, string>

@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import type { Problem } from '../../../src/engine/problem.ts'
-import { converge } from '../../../src/engine/run.ts'
-import { DeployError, exitCode } from '../../../src/base/errors.ts'
+
+import { DeployError, exitCode } from '#base/errors.ts'
+import type { Problem } from '#engine/problem.ts'
+import { converge } from '#engine/run.ts'
 import { fewHosts, renewing, type FewHosts } from './few-hosts.ts'
 
 const error = new DeployError({ message: 'b is needed', answered: 'by the arithmetic', exitCode: exitCode.refused })

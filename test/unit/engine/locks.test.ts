@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { expect, test } from 'vitest'
-import { takeLocks, type Locks } from '../../../src/engine/locks.ts'
-import type { Connection, Fence, Host } from '../../../src/host/host.ts'
+
+import { takeLocks, type Locks } from '#engine/locks.ts'
+import type { Connection, Fence, Host } from '#host/host.ts'
 
 const patienceMs = 40
 const names = ['b', 'c', 'a']

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { operationText, parseOperation } from '../../../src/engine/operation.ts'
+
+import { operationText, parseOperation } from '#engine/operation.ts'
 
 /** A record in the format of the first release: a member is removed while a CA rotation is suspended. */
 const stored = `{

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 
-import { allWaves, nextWave, stageAt } from '../../../src/engine/plan.ts'
-import type { Change, Stage, Step } from '../../../src/engine/playbook.ts'
+import { allWaves, nextWave, stageAt } from '#engine/plan.ts'
+import type { Change, Stage, Step } from '#engine/playbook.ts'
 
 /** The finished changes of each host. */
 type Things = Record<string, readonly string[]>

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import { warningOn } from '../../../src/engine/problem.ts'
-import { refuse } from '../../../src/engine/refuse.ts'
-import { DeployError } from '../../../src/base/errors.ts'
+
+import { DeployError } from '#base/errors.ts'
+import { warningOn } from '#engine/problem.ts'
+import { refuse } from '#engine/refuse.ts'
 
 const [first, second] = ['first', 'second'].map((message) => ({ error: new DeployError({ message }) }))
 

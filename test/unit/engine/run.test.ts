@@ -4,15 +4,15 @@ import { join } from 'node:path'
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 
-import type { RunEvent } from '../../../src/engine/events.ts'
-import { parseOperation, type OperationRecord } from '../../../src/engine/operation.ts'
-import type { Change, Stage, Step, Provider } from '../../../src/engine/playbook.ts'
-import { recordPause } from '../../../src/engine/intent.ts'
-import { converge } from '../../../src/engine/run.ts'
-import type { RunContext } from '../../../src/engine/run-context.ts'
-import { DeployError, exitCode } from '../../../src/base/errors.ts'
-import type { Host, RunOptions, Script } from '../../../src/host/host.ts'
-import { readOperation, recordFile } from '../../../src/state/record-file.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
+import type { RunEvent } from '#engine/events.ts'
+import { recordPause } from '#engine/intent.ts'
+import { parseOperation, type OperationRecord } from '#engine/operation.ts'
+import type { Change, Stage, Step, Provider } from '#engine/playbook.ts'
+import type { RunContext } from '#engine/run-context.ts'
+import { converge } from '#engine/run.ts'
+import type { Host, RunOptions, Script } from '#host/host.ts'
+import { readOperation, recordFile } from '#state/record-file.ts'
 
 // A small rotation: two stages with a pause between them. The state of a host is the words that it holds.
 type ObservedState = ReadonlyMap<string, readonly string[]>

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest'
-import type { Stage } from '../../../src/engine/playbook.ts'
-import { converge } from '../../../src/engine/run.ts'
+
+import type { Stage } from '#engine/playbook.ts'
+import { converge } from '#engine/run.ts'
 import { fewHosts, renewing, type FewHosts, type Read } from './few-hosts.ts'
 
 vi.mock('node:timers/promises', () => ({ setTimeout: () => Promise.resolve() }))

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import { authPatch, readAuthStore, type AuthStore } from '../../../src/etcd/snapshot/auth-store.ts'
-import { BrokenDatabase, type ReadBytes } from '../../../src/etcd/snapshot/bbolt-bytes.ts'
-import { snapshotContents } from '../../../src/etcd/snapshot/snapshot-contents.ts'
+
+import { authPatch, readAuthStore, type AuthStore } from '#etcd/snapshot/auth-store.ts'
+import { BrokenDatabase, type ReadBytes } from '#etcd/snapshot/bbolt-bytes.ts'
+import { snapshotContents } from '#etcd/snapshot/snapshot-contents.ts'
 import { databaseFile, keyValue, revisionKey } from './bbolt-file.ts'
 
 const reading = (file: Buffer): [ReadBytes, number] => [(at, length) => file.subarray(at, at + length), file.length]

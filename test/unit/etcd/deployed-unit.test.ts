@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { deployedUnit } from '../../../src/deployed/service/deployed-unit.ts'
-import type { Cluster } from '../../../src/inventory/model.ts'
+
+import { deployedUnit } from '#deployed/service/deployed-unit.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { cluster } from '../observe/samples.ts'
-import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
 
 const standard = cluster()
 const custom = cluster({

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { diagnose } from '../../../src/deployed/service/diagnosis.ts'
+
+import { diagnose } from '#deployed/service/diagnosis.ts'
 
 // Messages of etcd 3.3 to 3.7, systemd and the data check in the unit.
 describe('the cause of a failed start', () => {

@@ -1,8 +1,10 @@
 import { execFileSync } from 'node:child_process'
+
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { envValues } from '../../../src/etcd/settings/env-file.ts'
-import { envFileLine, envName, fitsEnvFile } from '../../../src/etcd/settings/env-line.ts'
+
+import { envValues } from '#etcd/settings/env-file.ts'
+import { envFileLine, envName, fitsEnvFile } from '#etcd/settings/env-line.ts'
 
 test.each([
   ['data-dir', 'ETCD_DATA_DIR'],

@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+
 import {
   parseAlarms,
   parseEndpointHealth,
@@ -7,8 +8,8 @@ import {
   parseEndpointStatuses,
   parseHashKv,
   parseMemberList,
-} from '../../../src/etcd/etcdctl-output.ts'
-import { atLeast } from '../../../src/etcd/releases/versions.ts'
+} from '#etcd/etcdctl-output.ts'
+import { atLeast } from '#etcd/releases/versions.ts'
 import { output, recordedVersions, recording } from './recordings.ts'
 
 test('there are recordings of every minor version from 3.3 to 3.7', () => {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { type Flag, featureGates, flags, hasFlag } from '../../../src/etcd/settings/flags.ts'
+
+import { type Flag, featureGates, flags, hasFlag } from '#etcd/settings/flags.ts'
 
 const table = Object.entries<Flag>(flags)
 

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { liveKeys } from '../../../src/etcd/snapshot/live-keys.ts'
+
+import { liveKeys } from '#etcd/snapshot/live-keys.ts'
 
 test('counts keys that were put and not removed later', () => {
   const change = fc.record({ put: fc.boolean(), key: fc.uint8Array({ minLength: 1, maxLength: 2, max: 3 }) })

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { readLogIds } from '../../../src/etcd/log-ids.ts'
+
+import { readLogIds } from '#etcd/log-ids.ts'
 
 /** The first bytes of a log that etcd 3.6.17 wrote. */
 const log = Buffer.from(

@@ -2,8 +2,10 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
-import { loginProgram } from '../../../src/deployed/login/program.ts'
+
+import { loginProgram } from '#deployed/login/program.ts'
 import { cluster } from '../observe/samples.ts'
 
 const right = String.raw`a: "b\c" $(d)`

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { idsOfNewCluster } from '../../../src/etcd/member-ids.ts'
+import { idsOfNewCluster } from '#etcd/member-ids.ts'
 
 /** The IDs that etcd 3.7.4 derived from this token and these addresses. `member list -w json` prints them in decimal. */
 test('the IDs of a new cluster are the same as in etcd', () => {

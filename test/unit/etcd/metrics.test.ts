@@ -1,8 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { parseEndpointStatuses, parseMemberList } from '../../../src/etcd/etcdctl-output.ts'
-import { parseMetrics } from '../../../src/etcd/metrics.ts'
-import { atLeast } from '../../../src/etcd/releases/versions.ts'
+
+import { parseEndpointStatuses, parseMemberList } from '#etcd/etcdctl-output.ts'
+import { parseMetrics } from '#etcd/metrics.ts'
+import { atLeast } from '#etcd/releases/versions.ts'
 import { output, recordedVersions } from './recordings.ts'
 
 describe.each(recordedVersions)('the metrics of etcd %s', (version) => {

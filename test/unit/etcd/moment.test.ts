@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { markBefore, markText, momentOf, timeText } from '../../../src/etcd/moment.ts'
+
+import { markBefore, markText, momentOf, timeText } from '#etcd/moment.ts'
 
 beforeEach(() => void vi.stubEnv('TZ', 'Europe/Berlin'))
 afterEach(() => void vi.unstubAllEnvs())

@@ -3,8 +3,10 @@ import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
+
 import { expect, test } from 'vitest'
-import { packedFormat } from '../../../src/etcd/snapshot/packed-format.ts'
+
+import { packedFormat } from '#etcd/snapshot/packed-format.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'packed-'))
 writeFileSync(join(folder, 's.db'), 'a snapshot')

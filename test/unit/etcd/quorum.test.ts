@@ -1,15 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
-import {
-  failuresSurvived,
-  mayAdd,
-  mayRemove,
-  mayTakeDown,
-  quorumOf,
-  type Health,
-  type Voter,
-} from '../../../src/etcd/quorum.ts'
+import { failuresSurvived, mayAdd, mayRemove, mayTakeDown, quorumOf, type Health, type Voter } from '#etcd/quorum.ts'
 
 const health = fc.constantFrom<Health>('healthy', 'down', 'unknown')
 const voters = fc

@@ -1,7 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { flags } from '../../../src/etcd/settings/flags.ts'
-import { checkSettings, type Settings } from '../../../src/etcd/settings/settings.ts'
+
+import { flags } from '#etcd/settings/flags.ts'
+import { checkSettings, type Settings } from '#etcd/settings/settings.ts'
 
 describe('values are converted to etcd’s own form', () => {
   test.each([

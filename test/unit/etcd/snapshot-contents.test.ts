@@ -1,8 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { BrokenDatabase } from '../../../src/etcd/snapshot/bbolt-bytes.ts'
-import { Crc32c } from '../../../src/etcd/snapshot/crc32c.ts'
-import { snapshotContents } from '../../../src/etcd/snapshot/snapshot-contents.ts'
+
+import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
+import { Crc32c } from '#etcd/snapshot/crc32c.ts'
+import { snapshotContents } from '#etcd/snapshot/snapshot-contents.ts'
 import {
   atMeta,
   databaseFile,

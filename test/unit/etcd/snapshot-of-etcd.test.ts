@@ -5,9 +5,11 @@ import { createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { describe, expect, test } from 'vitest'
-import { atLeast } from '../../../src/etcd/releases/versions.ts'
-import { snapshotStatus } from '../../../src/etcd/snapshot/snapshot-status.ts'
+
+import { atLeast } from '#etcd/releases/versions.ts'
+import { snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
 import { mustRun, run } from '../../lab/process.ts'
 import { cachedReleases } from '../../lab/releases/prepare.ts'
 

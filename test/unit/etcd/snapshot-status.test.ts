@@ -3,9 +3,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
+
 import { afterAll, describe, expect, test } from 'vitest'
-import { snapshotContents } from '../../../src/etcd/snapshot/snapshot-contents.ts'
-import { servedRevision, snapshotStatus } from '../../../src/etcd/snapshot/snapshot-status.ts'
+
+import { snapshotContents } from '#etcd/snapshot/snapshot-contents.ts'
+import { servedRevision, snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
 import { toldBy } from '../cli/local-hosts.ts'
 import { databaseFile, keyValue, revisionKey, sealed } from './bbolt-file.ts'
 

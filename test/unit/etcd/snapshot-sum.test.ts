@@ -1,7 +1,9 @@
 import { createHash, randomBytes } from 'node:crypto'
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { snapshotSum } from '../../../src/etcd/snapshot/snapshot-sum.ts'
+
+import { snapshotSum } from '#etcd/snapshot/snapshot-sum.ts'
 
 /** A snapshot as etcd sends it: pages, then the checksum. */
 function snapshot(pages: number): Buffer {

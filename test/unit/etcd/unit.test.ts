@@ -2,12 +2,14 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import { unitText } from '../../../src/deployed/service/unit.ts'
-import type { Cluster } from '../../../src/inventory/model.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { unitText } from '#deployed/service/unit.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { cluster } from '../observe/samples.ts'
-import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
 
 const of = cluster({ paths: { data: '/srv/data', wal: '/srv/wal' } })
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { byteCount, durationMs } from '../../../src/etcd/settings/units.ts'
+
+import { byteCount, durationMs } from '#etcd/settings/units.ts'
 
 describe('durations in Go’s form', () => {
   test.each([

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { needsFreshSnapshots, refuseStep } from '../../../src/etcd/releases/upgrade-rules.ts'
+
+import { needsFreshSnapshots, refuseStep } from '#etcd/releases/upgrade-rules.ts'
 
 test.each([
   ['3.5.16', '3.5.36'],

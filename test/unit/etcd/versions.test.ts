@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+
 import {
   atLeast,
   checkVersion,
@@ -7,7 +8,7 @@ import {
   parseVersion,
   releaseAdvice,
   sharesPortSafely,
-} from '../../../src/etcd/releases/versions.ts'
+} from '#etcd/releases/versions.ts'
 
 describe('exact versions', () => {
   test.each([

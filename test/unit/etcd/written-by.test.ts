@@ -1,13 +1,15 @@
 import { createHash } from 'node:crypto'
+
 import { expect, test } from 'vitest'
-import { backlogJob, journalJob } from '../../../src/features/backups/job/journal-texts.ts'
-import { backupJob } from '../../../src/features/backups/job/texts.ts'
-import { etcdctlWrapper } from '../../../src/deployed/service/etcdctl-wrapper.ts'
-import { memberEnv } from '../../../src/deployed/member-env.ts'
-import { unitText } from '../../../src/deployed/service/unit.ts'
-import { namingWriter, thisWriter, writerOf } from '../../../src/deployed/service/written-by.ts'
+
+import { memberEnv } from '#deployed/member-env.ts'
+import { etcdctlWrapper } from '#deployed/service/etcdctl-wrapper.ts'
+import { unitText } from '#deployed/service/unit.ts'
+import { namingWriter, thisWriter, writerOf } from '#deployed/service/written-by.ts'
+import { backlogJob, journalJob } from '#features/backups/job/journal-texts.ts'
+import { backupJob } from '#features/backups/job/texts.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { cluster } from '../observe/samples.ts'
-import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
 
 /**
  * The checksum of all text files that etcd-deploy writes, for each revision. If this test fails, add the new checksum at the end, and 1 to

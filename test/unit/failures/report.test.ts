@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { failureReport, type Failure } from '../../failures/report.ts'
 import type { RecentRun } from '../../instruments/recent-runs.ts'
 

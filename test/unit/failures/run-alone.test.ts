@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { runAlone } from '../../failures/run-alone.ts'
 
 const file = 'test/integration/cluster/up.test.ts'

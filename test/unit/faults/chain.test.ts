@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import type { RunEvent } from '../../../src/engine/events.ts'
+
+import type { RunEvent } from '#engine/events.ts'
 import { expectChangesHit, runChain } from '../../faults/chain.ts'
 import { newMoments } from '../../instruments/moments.ts'
 import type { Run, RunOptions } from '../../instruments/run-cli.ts'

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { program } from '../../../src/cli/program.ts'
-import { callable } from '../../../src/cli/unknown-command.ts'
-import { commandTraits } from '../../../src/engine/command-traits.ts'
-import { wholeName } from '../../../src/session/command-options.ts'
+
+import { program } from '#cli/program.ts'
+import { callable } from '#cli/unknown-command.ts'
+import { commandTraits } from '#engine/command-traits.ts'
+import { wholeName } from '#session/command-options.ts'
 import { exempt } from '../../faults/exempt.ts'
 import { nameOf } from '../../faults/operation.ts'
 import { operations } from '../../faults/operations.ts'

@@ -1,7 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
+
 import { pageText } from '../../faults/page-text.ts'
 import { runRelease } from '../../faults/release.ts'
 import { runTrials, summaryText, type Running } from '../../faults/run-trials.ts'

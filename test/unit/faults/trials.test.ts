@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { electionsDue } from '../../faults/elections.ts'
 import { faultNames } from '../../faults/faults.ts'
 import { nameOf } from '../../faults/operation.ts'

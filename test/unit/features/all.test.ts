@@ -1,8 +1,9 @@
 import { readdirSync } from 'node:fs'
+
 import { expect, test } from 'vitest'
 
-import { suspendableOperations, traitsOf } from '../../../src/engine/operation-traits.ts'
-import { allFeatures } from '../../../src/features/all.ts'
+import { suspendableOperations, traitsOf } from '#engine/operation-traits.ts'
+import { allFeatures } from '#features/all.ts'
 
 const operations = allFeatures.flatMap((feature) => Object.keys(feature.operations ?? {}))
 

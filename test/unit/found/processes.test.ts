@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { readProcesses } from '../../../src/found/processes.ts'
+
+import { readProcesses } from '#found/processes.ts'
 
 const id = '7468c04bd94af2dd8925ef4d9a640fa7a69ceba4d53ba3f81cf1bba50b83dfbe'
 const unit = ['unit etcd.service', 'FragmentPath /etc/systemd/system/etcd.service', 'UnitFileState enabled']

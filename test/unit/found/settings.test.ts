@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { settingsOf } from '../../../src/found/settings.ts'
+
+import { settingsOf } from '#found/settings.ts'
 
 interface Given {
   arguments?: string[]

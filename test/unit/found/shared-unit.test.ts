@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { sharedWith, taskOf } from '../../../src/found/shared-unit.ts'
+
+import { sharedWith, taskOf } from '#found/shared-unit.ts'
 
 const etcd = '7 5 etcd etcd'
 const usual = { name: 'store.service', type: 'simple', mainPid: '5', runsContainer: false }

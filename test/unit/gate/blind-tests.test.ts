@@ -1,4 +1,5 @@
 import { globSync, readFileSync } from 'node:fs'
+
 import { expect, test } from 'vitest'
 
 // A test that expects the absence of some words, or that selects events by them, still passes after these words have changed.

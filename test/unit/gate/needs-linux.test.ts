@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { needingLinux, others } from '../../needs-linux.ts'
 
 test('other systems leave out the tests of the scripts for hosts, and keep those of the controller', () => {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { inOrder } from '../../gate/order.ts'
 
 const path = (name: string): string => `test/integration/${name}.test.ts`

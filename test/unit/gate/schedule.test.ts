@@ -1,5 +1,7 @@
 import { setImmediate as tick } from 'node:timers/promises'
+
 import { expect, test } from 'vitest'
+
 import type { FileResult } from '../../gate/reporter.ts'
 import { runFiles } from '../../gate/schedule.ts'
 import { total } from '../../gate/stage.ts'

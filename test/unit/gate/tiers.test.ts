@@ -1,5 +1,7 @@
 import { existsSync } from 'node:fs'
+
 import { expect, test } from 'vitest'
+
 import { everyRun, fullFiles, otherSuites, releaseFiles } from '../../gate/tiers.ts'
 
 test('the files that the tiers name exist', () => {

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest'
+
 import type { FileResult } from '../../gate/reporter.ts'
 import { total } from '../../gate/stage.ts'
 import { runUnitFiles } from '../../gate/unit-files.ts'

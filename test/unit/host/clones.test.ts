@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
-import { cloneWarnings } from '../../../src/host/clones.ts'
-import type { Connection, Host, StreamOptions } from '../../../src/host/host.ts'
+
+import { cloneWarnings } from '#host/clones.ts'
+import type { Connection, Host, StreamOptions } from '#host/host.ts'
 
 interface Machine {
   key: string

@@ -1,8 +1,10 @@
 import { once } from 'node:events'
 import { connect as dial, createServer, type AddressInfo, type Socket } from 'node:net'
+
 import { expect, it, onTestFinished } from 'vitest'
-import { connect } from '../../../src/host/connect.ts'
-import { Secret } from '../../../src/base/secret.ts'
+
+import { Secret } from '#base/secret.ts'
+import { connect } from '#host/connect.ts'
 import { hostKey, sshServer } from './ssh-server.ts'
 
 /** A connection that can be interrupted silently: afterwards no data passes, but neither side is notified. */

@@ -1,8 +1,10 @@
 import { once } from 'node:events'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
+
 import { expect, it, onTestFinished } from 'vitest'
-import { connectAll } from '../../../src/host/connect.ts'
-import type { SshTarget } from '../../../src/inventory/model.ts'
+
+import { connectAll } from '#host/connect.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { sshTarget } from './target.ts'
 
 /** Accepts connections but sends nothing, like a host that is about to answer. */

@@ -3,10 +3,12 @@ import { createHash } from 'node:crypto'
 import { chmod, mkdir, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
+
 import { beforeEach, describe, expect, it } from 'vitest'
-import type { FilePut } from '../../../src/host/host.ts'
-import { prelude } from '../../../src/host/shell/compose.ts'
-import { runBlocks } from '../../../src/host/shell/run.ts'
+
+import type { FilePut } from '#host/host.ts'
+import { prelude } from '#host/shell/compose.ts'
+import { runBlocks } from '#host/shell/run.ts'
 import { interpreters, localShell, runOptions } from './local-shell.ts'
 
 const owner = userInfo().username

@@ -5,10 +5,12 @@ import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { Transform } from 'node:stream'
 import { gzipSync } from 'node:zlib'
+
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
-import type { FilePut } from '../../../src/host/host.ts'
-import { runBlocks } from '../../../src/host/shell/run.ts'
-import type { Shell } from '../../../src/host/shell/shell.ts'
+
+import type { FilePut } from '#host/host.ts'
+import { runBlocks } from '#host/shell/run.ts'
+import type { Shell } from '#host/shell/shell.ts'
 import { interpreters, localShell, runOptions } from './local-shell.ts'
 import { recordingSudo } from './recording-sudo.ts'
 

@@ -1,8 +1,9 @@
 import { spawn, spawnSync } from 'node:child_process'
-import { rootShell } from '../../../src/host/shell/sudo/beside.ts'
-import type { RunOptions } from '../../../src/host/host.ts'
-import type { Ending } from '../../../src/host/shell/process.ts'
-import type { Shell } from '../../../src/host/shell/shell.ts'
+
+import type { RunOptions } from '#host/host.ts'
+import type { Ending } from '#host/shell/process.ts'
+import type { Shell } from '#host/shell/shell.ts'
+import { rootShell } from '#host/shell/sudo/beside.ts'
 import type { RecordingSudo } from './recording-sudo.ts'
 
 /** The installed POSIX shells that hosts can have as /bin/sh. */

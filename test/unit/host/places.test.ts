@@ -2,14 +2,16 @@ import { readFileSync } from 'node:fs'
 import { mkdtemp, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
-import { DeployError } from '../../../src/base/errors.ts'
-import { secretReader } from '../../../src/session/secrets.ts'
-import type { ConnectOptions } from '../../../src/host/connect.ts'
-import { connectAll } from '../../../src/host/connect.ts'
-import type { Connection, Host } from '../../../src/host/host.ts'
-import type { SshTarget } from '../../../src/inventory/model.ts'
-import { Secret } from '../../../src/base/secret.ts'
+
+import { DeployError } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
+import type { ConnectOptions } from '#host/connect.ts'
+import { connectAll } from '#host/connect.ts'
+import type { Connection, Host } from '#host/host.ts'
+import type { SshTarget } from '#inventory/model.ts'
+import { secretReader } from '#session/secrets.ts'
 import { hostKey, type HostKey, nobodyThere, silentHost, sshServer } from './ssh-server.ts'
 
 const ours = hostKey()

@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { expect, it } from 'vitest'
-import { preferredSuccess } from '../../../src/host/preferred-success.ts'
+
+import { preferredSuccess } from '#host/preferred-success.ts'
 
 const graceMs = 300
 

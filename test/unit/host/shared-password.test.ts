@@ -3,11 +3,13 @@ import { chmodSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { connectAll } from '../../../src/host/connect.ts'
-import { firstTries } from '../../../src/host/auth/first-tries.ts'
-import type { SecretSource, SshTarget } from '../../../src/inventory/model.ts'
-import { Secret } from '../../../src/base/secret.ts'
+
+import { Secret } from '#base/secret.ts'
+import { firstTries } from '#host/auth/first-tries.ts'
+import { connectAll } from '#host/connect.ts'
+import type { SecretSource, SshTarget } from '#inventory/model.ts'
 import { hostKey, passwordServer, shellServer } from './ssh-server.ts'
 
 const source: SecretSource = { from: 'prompt', label: 'SSH password' }

@@ -2,11 +2,13 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import ssh2 from 'ssh2'
 import { onTestFinished } from 'vitest'
-import type { SshTarget } from '../../../src/inventory/model.ts'
-import { sshTarget } from './target.ts'
+
+import type { SshTarget } from '#inventory/model.ts'
 import { ed25519Pair } from '../../instruments/ed25519-pair.ts'
+import { sshTarget } from './target.ts'
 
 /** A local server that stands for a host. */
 export interface Listening {

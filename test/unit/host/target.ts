@@ -1,4 +1,4 @@
-import type { SshTarget } from '../../../src/inventory/model.ts'
+import type { SshTarget } from '#inventory/model.ts'
 
 /** A target without keys, agent, jump hosts or configuration, except for the given settings. */
 export function sshTarget(more: Partial<SshTarget> = {}): SshTarget {

@@ -3,6 +3,7 @@ import { createServer, constants } from 'node:http2'
 import type { ServerHttp2Stream } from 'node:http2'
 import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { framed } from '../../instruments/grpc.ts'
 import { allBytesOf, bytesOf, decode, encode, numberOf } from '../../instruments/protobuf.ts'
 import type { Endpoint } from '../../instruments/recorder.ts'

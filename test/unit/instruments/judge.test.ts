@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+
 import { seqOf, valueOf } from '../../instruments/history.ts'
 import type { OperationRecord, Read, Write } from '../../instruments/history.ts'
 import { judge } from '../../instruments/judge.ts'

@@ -2,8 +2,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { afterAll, describe, expect, test } from 'vitest'
-import type { RunEvent } from '../../../src/engine/events.ts'
+
+import type { RunEvent } from '#engine/events.ts'
 import { countEvents, eventOnLine } from '../../instruments/kill-events.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+
 import type { OperationRecord, Put, Read, Write } from '../../instruments/history.ts'
 import { unlinearizable } from '../../instruments/linearizable-keys.ts'
 

@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+
 import { conflictIn } from '../../instruments/linearizable.ts'
 import type { Access, Conflict } from '../../instruments/linearizable.ts'
 import { seededRandom } from '../../instruments/seeded.ts'

@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+
 import { allBytesOf, bigintOf, bytesOf, decode, encode, numberOf } from '../../instruments/protobuf.ts'
 
 // The example comes from protobuf's documentation: 08 96 01 is field 1 = 150, and 12 07 … is field 2 = "testing".

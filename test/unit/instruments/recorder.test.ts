@@ -2,7 +2,9 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { afterAll, describe, expect, test, vi } from 'vitest'
+
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import type { Allowed } from '../../instruments/expect-unharmed.ts'
 import { reportLine, startRecorder } from '../../instruments/recorder.ts'

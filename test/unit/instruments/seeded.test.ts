@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+
 import { seededRandom, seededSample } from '../../instruments/seeded.ts'
 
 const quiet = () => {}

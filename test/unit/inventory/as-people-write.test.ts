@@ -1,14 +1,15 @@
 import { mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { beforeEach, expect, test, vi } from 'vitest'
 
-import { editInventory, type Edited } from '../../../src/inventory/source/edit.ts'
-import { loadInventory, readInventory } from '../../../src/inventory/load.ts'
-import { moveEdits } from '../../../src/inventory/source/move-edits.ts'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import type { Move } from '../../../src/inventory/move.ts'
-import { tryInventory } from '../../../src/inventory/trial.ts'
+import { loadInventory, readInventory } from '#inventory/load.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { Move } from '#inventory/move.ts'
+import { editInventory, type Edited } from '#inventory/source/edit.ts'
+import { moveEdits } from '#inventory/source/move-edits.ts'
+import { tryInventory } from '#inventory/trial.ts'
 import { endpointsOf, moveBy, moveTo } from './moves.ts'
 
 beforeEach(() => {

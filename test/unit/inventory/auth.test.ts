@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { minimal, refusals, resolved } from './samples.ts'
 
 const password = { env: 'X' }

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+
 import { minimal, refusals } from './samples.ts'
 
 const rsa = 'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256'

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { minimal, refusals, resolved } from './samples.ts'
 
 const client = (keys: object) => ({ cn: 'app', deliver: { to: ['db1'], directory: '/etc/app', ...keys } })

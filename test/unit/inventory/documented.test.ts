@@ -1,9 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { runInNewContext } from 'node:vm'
+
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import { allPlaces } from '../../../src/inventory/schema-keys.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { allPlaces } from '#inventory/schema-keys.ts'
 import { minimal, resolved } from './samples.ts'
 
 const text = readFileSync(new URL('../../../docs/inventory.md', import.meta.url), 'utf8')

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { DeployErrors } from '../../../src/base/errors.ts'
+
+import { DeployErrors } from '#base/errors.ts'
 import { resolved } from './samples.ts'
 
 /** An inventory with every key, so that random changes test every rule. */

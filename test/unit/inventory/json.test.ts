@@ -1,14 +1,16 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { Ajv } from 'ajv'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+
+import type { DeployErrors } from '#base/errors.ts'
+import { editInventoryFile } from '#editing/edit.ts'
+import type { RunEvent } from '#engine/events.ts'
+import { loadInventory, openInventory } from '#inventory/load.ts'
+import { linesOf } from '#inventory/source/line-of.ts'
 import { inventorySchema } from '../../../packaging/json-schemas.ts'
-import type { RunEvent } from '../../../src/engine/events.ts'
-import type { DeployErrors } from '../../../src/base/errors.ts'
-import { loadInventory, openInventory } from '../../../src/inventory/load.ts'
-import { linesOf } from '../../../src/inventory/source/line-of.ts'
-import { editInventoryFile } from '../../../src/editing/edit.ts'
 import { minimal, withNode } from './samples.ts'
 
 let folder: string

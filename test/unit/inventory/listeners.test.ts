@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest'
-import { leafRequests } from '../../../src/desired/certificate-requests.ts'
-import { dialLine } from '../../../src/desired/local-dial.ts'
-import { listeningAt } from '../../../src/inventory/network/listening.ts'
-import { listenClientUrls, localClientUrl } from '../../../src/inventory/network/urls.ts'
-import type { Cluster, Node } from '../../../src/inventory/model.ts'
-import { sansOf } from '../../../src/pki/sans.ts'
+
+import { leafRequests } from '#desired/certificate-requests.ts'
+import { dialLine } from '#desired/local-dial.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { listeningAt } from '#inventory/network/listening.ts'
+import { listenClientUrls, localClientUrl } from '#inventory/network/urls.ts'
+import { sansOf } from '#pki/sans.ts'
 import { cluster as sample, host } from '../observe/samples.ts'
 import { minimal, refusals, resolved } from './samples.ts'
 

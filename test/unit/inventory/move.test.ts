@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { placesOf, sameEndpoints, wished, type Wish } from '../../../src/inventory/move.ts'
-import type { Endpoints } from '../../../src/inventory/model.ts'
+
+import type { Endpoints } from '#inventory/model.ts'
+import { placesOf, sameEndpoints, wished, type Wish } from '#inventory/move.ts'
 import { minimal, resolved } from './samples.ts'
 
 /** A resolved node. */

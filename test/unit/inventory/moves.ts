@@ -1,5 +1,5 @@
-import type { Cluster, Endpoints } from '../../../src/inventory/model.ts'
-import { wished, type Move } from '../../../src/inventory/move.ts'
+import type { Cluster, Endpoints } from '#inventory/model.ts'
+import { wished, type Move } from '#inventory/move.ts'
 
 /** The move of a member to another address, in all places that have the old one. */
 export function moveTo(cluster: Cluster, node: string, old: string, next: string): Move {

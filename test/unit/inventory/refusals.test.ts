@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+
 import { minimal, refusals, resolved, withNode } from './samples.ts'
 
 const node = (parts: Record<string, unknown>) => withNode({ address: '10.0.0.2', ...parts })

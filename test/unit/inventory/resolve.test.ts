@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
-import type { SshTarget } from '../../../src/inventory/model.ts'
-import type { Surroundings } from '../../../src/inventory/ssh.ts'
+
+import type { SshTarget } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import type { Surroundings } from '#inventory/ssh.ts'
 import { minimal, resolved, withNode } from './samples.ts'
 
 const second = (node: Record<string, unknown>, parts: Record<string, unknown> = {}) => {

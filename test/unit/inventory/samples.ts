@@ -1,8 +1,9 @@
 import { expect } from 'vitest'
-import { DeployErrors } from '../../../src/base/errors.ts'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import { examineInventory, refusal } from '../../../src/inventory/resolve.ts'
-import type { Surroundings } from '../../../src/inventory/ssh.ts'
+
+import { DeployErrors } from '#base/errors.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { examineInventory, refusal } from '#inventory/resolve.ts'
+import type { Surroundings } from '#inventory/ssh.ts'
 
 type Parts = Record<string, unknown>
 

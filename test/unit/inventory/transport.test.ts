@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { explain } from '../../../src/inventory/explain/cluster.ts'
+
+import { explain } from '#inventory/explain/cluster.ts'
 import { minimal, refusals, resolved, withNode } from './samples.ts'
 
 const openssh = { transport: 'openssh' }

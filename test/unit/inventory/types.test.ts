@@ -1,9 +1,10 @@
 import { expectTypeOf, test } from 'vitest'
 import type { z } from 'zod'
+
+import type * as Written from '#inventory/define.ts'
+import type { schema } from '#inventory/schema.ts'
 import { defineInventory } from '../../../src/index.ts'
 import type { Inventory } from '../../../src/index.ts'
-import type * as Written from '../../../src/inventory/define.ts'
-import type { schema } from '../../../src/inventory/schema.ts'
 
 test('the schema and the public type accept the same inventories', () => {
   expectTypeOf<z.input<typeof schema>>().toEqualTypeOf<Inventory>()

@@ -1,18 +1,20 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
-import { usageError } from '../../../src/base/errors.ts'
-import { Secret } from '../../../src/base/secret.ts'
-import { bytesContent } from '../../../src/desired/file.ts'
-import type { DesiredState } from '../../../src/desired/state.ts'
-import type { Connection, Host } from '../../../src/host/host.ts'
-import type { ObservedFile, ObservedState } from '../../../src/observe/state.ts'
-import { desiredPassword, type LoginSources } from '../../../src/login/desired-password.ts'
-import { lendingPasswords } from '../../../src/login/lending-hosts.ts'
-import { addToHistory } from '../../../src/login/password-history.ts'
-import { declaredPassword } from '../../../src/login/passwords.ts'
-import { rootLogin } from '../../../src/steps/login/root-login.ts'
+
+import { usageError } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
+import { bytesContent } from '#desired/file.ts'
+import type { DesiredState } from '#desired/state.ts'
+import type { Connection, Host } from '#host/host.ts'
+import { desiredPassword, type LoginSources } from '#login/desired-password.ts'
+import { lendingPasswords } from '#login/lending-hosts.ts'
+import { addToHistory } from '#login/password-history.ts'
+import { declaredPassword } from '#login/passwords.ts'
+import type { ObservedFile, ObservedState } from '#observe/state.ts'
+import { rootLogin } from '#steps/login/root-login.ts'
 import { cluster, etcd, host, stopped } from '../observe/samples.ts'
 
 const of = cluster({ auth: { root: { password: { env: 'ROOT' } } }, state: { passphrase: { env: 'STATE' } } })
@@ -61,7 +63,7 @@ function observedWith(kept: readonly (string | undefined)[], inEtcd: string): Ob
 }
 
 const none = undefined
-const store = { folder: mkdtempSync(join(tmpdir(), 'login-')) }
+const store = { folder: mkdtempSync(join(tmpdir(), 'login-')), records: {} }
 for (const password of ['old', 'new']) await addToHistory(store, 'root', new Secret(password))
 const controller = { ask: {}, state: { openPki: () => Promise.resolve(store) } } as LoginSources
 

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+
 import { allCells, factors, usualCells } from '../../integration/matrix/cells.ts'
 import { pairKeys } from '../../integration/matrix/pairwise.ts'
 

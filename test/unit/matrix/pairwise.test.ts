@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+
 import { seededRandom } from '../../instruments/seeded.ts'
 import { coveringRows, pairKeys, type Factors } from '../../integration/matrix/pairwise.ts'
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { activeAlarms } from '../../../src/observe/active-alarms.ts'
+
+import { activeAlarms } from '#observe/active-alarms.ts'
 import { cluster, etcd, host } from './samples.ts'
 
 const of = cluster()

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { mayBeElecting } from '../../../src/observe/after-election.ts'
-import type { ObservedHost } from '../../../src/observe/state.ts'
+
+import { mayBeElecting } from '#observe/after-election.ts'
+import type { ObservedHost } from '#observe/state.ts'
 import { away, cluster, etcd, host, stopped } from './samples.ts'
 
 const of = cluster()

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { readAsked } from '../../../src/observe/ask-cluster.ts'
+
+import { readAsked } from '#observe/ask-cluster.ts'
 
 /** The output of the script: each line begins with the name of its answer, in any order, with warnings between them. */
 function printed(answers: Record<string, string>): string {

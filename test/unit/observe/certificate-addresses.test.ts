@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { leafRequests, unsettledAddresses } from '../../../src/desired/certificate-requests.ts'
-import { sourceAddresses } from '../../../src/observe/certificate-addresses.ts'
-import { isRouteSource, readAddress } from '../../../src/observe/parse/network.ts'
+
+import { leafRequests, unsettledAddresses } from '#desired/certificate-requests.ts'
+import { sourceAddresses } from '#observe/certificate-addresses.ts'
+import { isRouteSource, readAddress } from '#observe/parse/network.ts'
 import { cluster, host } from './samples.ts'
 
 /** Parts of the output of `ip -o addr show scope global` that the probe prints: address and prefix, device, the rest. */

@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest'
-import type { MemberEntry } from '../../../src/etcd/etcdctl-output.ts'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import { targetProblems } from '../../../src/observe/identity.ts'
-import { membershipProblems } from '../../../src/preflight/members/membership.ts'
-import type { ObservedFile, ObservedHost, ObservedState } from '../../../src/observe/state.ts'
-import { cluster, etcd, host, memberEntries } from './samples.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { targetProblems } from '#observe/identity.ts'
+import type { ObservedFile, ObservedHost, ObservedState } from '#observe/state.ts'
+import { membershipProblems } from '#preflight/members/membership.ts'
 import { errorsOf } from '../errors-of.ts'
+import { cluster, etcd, host, memberEntries } from './samples.ts'
 
 const of = cluster()
 const three = memberEntries(of)

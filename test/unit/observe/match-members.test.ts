@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import type { MemberEntry } from '../../../src/etcd/etcdctl-output.ts'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import { matchMembers } from '../../../src/observe/match-members.ts'
+
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { matchMembers } from '#observe/match-members.ts'
 import { cluster, memberEntries } from './samples.ts'
 
 const of = cluster()

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { transfereeFor, voters } from '../../../src/observe/members.ts'
-import type { ObservedHost } from '../../../src/observe/state.ts'
+
+import { transfereeFor, voters } from '#observe/members.ts'
+import type { ObservedHost } from '#observe/state.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from './samples.ts'
 
 const of = cluster()

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { hostsOf, newNodes } from '../../../src/observe/new-nodes.ts'
-import type { ObservedHost, ReachedHost } from '../../../src/observe/state.ts'
+
+import { hostsOf, newNodes } from '#observe/new-nodes.ts'
+import type { ObservedHost, ReachedHost } from '#observe/state.ts'
 import { away, cluster, host, memberEntries } from './samples.ts'
 
 const members = cluster()

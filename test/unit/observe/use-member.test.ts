@@ -1,7 +1,9 @@
 import { execFileSync } from 'node:child_process'
+
 import { expect, test } from 'vitest'
-import { proxyVariables } from '../../../src/etcd/settings/proxies.ts'
-import { shellFile } from '../../../src/base/shell-file.ts'
+
+import { shellFile } from '#base/shell-file.ts'
+import { proxyVariables } from '#etcd/settings/proxies.ts'
 
 test('etcdctl ignores every proxy variable that the unit removes for etcd', () => {
   const script = shellFile(import.meta.url, '../../../src/observe/use-member.sh')

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { vacantHostProblem, vacantHosts } from '../../../src/observe/vacant-hosts.ts'
-import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
+
+import type { ObservedHost, ObservedState } from '#observe/state.ts'
+import { vacantHostProblem, vacantHosts } from '#observe/vacant-hosts.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from './samples.ts'
 
 const of = cluster()

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { onceInstalled, textFile } from '../../../src/desired/file.ts'
-import { managedHeader } from '../../../src/deployed/service/unit.ts'
-import type { ReachedHost } from '../../../src/observe/state.ts'
-import { wrapperPlaces } from '../../../src/observe/wrappers.ts'
+
+import { managedHeader } from '#deployed/service/unit.ts'
+import { onceInstalled, textFile } from '#desired/file.ts'
+import type { ReachedHost } from '#observe/state.ts'
+import { wrapperPlaces } from '#observe/wrappers.ts'
 import { cluster, host } from './samples.ts'
 
 const rhel = { sudoPath: ['/sbin', '/bin', '/usr/sbin', '/usr/bin'] }

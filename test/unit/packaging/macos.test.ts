@@ -1,11 +1,13 @@
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
+
 import { expect, test } from 'vitest'
-import { init } from '../../../src/features/cluster/init/command.ts'
-import { loadInventory } from '../../../src/inventory/load.ts'
-import { refuseUnsafe } from '../../../src/pki/access.ts'
-import { publish } from '../../../src/pki/publish.ts'
+
+import { init } from '#features/cluster/init/command.ts'
+import { loadInventory } from '#inventory/load.ts'
+import { refuseUnsafe } from '#pki/access.ts'
+import { publish } from '#pki/publish.ts'
 
 test('pki/ stays usable after the Finder has shown it', () => {
   const root = mkdtempSync(join(tmpdir(), 'pki-'))

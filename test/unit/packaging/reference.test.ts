@@ -1,12 +1,14 @@
 import { readFileSync } from 'node:fs'
+
 import { Command } from '@commander-js/extra-typings'
 import { expect, test } from 'vitest'
+
+import { program } from '#cli/program.ts'
+import { callable } from '#cli/unknown-command.ts'
+import { helped, wholeName } from '#session/command-options.ts'
 import { referenceOf } from '../../../packaging/reference/commands.ts'
 import { manPagesOf } from '../../../packaging/reference/man.ts'
 import { markdownOf } from '../../../packaging/reference/markdown.ts'
-import { program } from '../../../src/cli/program.ts'
-import { callable } from '../../../src/cli/unknown-command.ts'
-import { helped, wholeName } from '../../../src/session/command-options.ts'
 
 const root = program('1.2.3', () => {})
 const reference = referenceOf(root)

@@ -4,8 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+
 import { expect, test } from 'vitest'
-import { addTypesOf } from '../../../src/features/cluster/init/editor-help.ts'
+
+import { addTypesOf } from '#features/cluster/init/editor-help.ts'
 
 const run = promisify(execFile)
 const repository = fileURLToPath(new URL('../../..', import.meta.url))

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { readCertificate, signedBy } from '../../../src/pki/certificate.ts'
-import type { KeyAlgorithm } from '../../../src/pki/keys.ts'
-import { makeLeaf } from '../../../src/pki/leaf.ts'
+
+import { readCertificate, signedBy } from '#pki/certificate.ts'
+import type { KeyAlgorithm } from '#pki/keys.ts'
+import { makeLeaf } from '#pki/leaf.ts'
 import { openssl, temporaryFile } from './openssl.ts'
 import { leafRequest, notBefore, sampleCa } from './samples.ts'
 

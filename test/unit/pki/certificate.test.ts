@@ -1,17 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { describe, expect, test } from 'vitest'
-import { DeployError } from '../../../src/base/errors.ts'
-import {
-  bundleOf,
-  canonicalSerial,
-  matchesKey,
-  readCertificate,
-  readCertificates,
-  signedBy,
-} from '../../../src/pki/certificate.ts'
-import { makeLeaf } from '../../../src/pki/leaf.ts'
-import { Secret } from '../../../src/base/secret.ts'
+
+import { DeployError } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
+import { bundleOf, canonicalSerial, matchesKey, readCertificate, readCertificates, signedBy } from '#pki/certificate.ts'
+import { makeLeaf } from '#pki/leaf.ts'
 import { openssl, temporaryFile, temporaryFolder } from './openssl.ts'
 import { leafRequest, sampleCa } from './samples.ts'
 

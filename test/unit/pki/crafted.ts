@@ -1,6 +1,7 @@
 import { constants, createPublicKey, generateKeyPairSync, sign, type KeyObject } from 'node:crypto'
-import { readCertificate, type Certificate } from '../../../src/pki/certificate.ts'
-import { encode, objectIdentifier, sequence } from '../../../src/pki/encoding/der.ts'
+
+import { readCertificate, type Certificate } from '#pki/certificate.ts'
+import { encode, objectIdentifier, sequence } from '#pki/encoding/der.ts'
 
 /** A certificate that was written byte by byte, as no careful tool would. */
 export interface Crafted {

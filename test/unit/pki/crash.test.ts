@@ -1,9 +1,11 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
-import { matchesKey, signedBy } from '../../../src/pki/certificate.ts'
-import { createPki, openPki } from '../../../src/pki/open.ts'
+
+import { matchesKey, signedBy } from '#pki/certificate.ts'
+import { createPki, openPki } from '#pki/open.ts'
 import { temporaryFolder } from './openssl.ts'
 import { leafRequest, notBefore } from './samples.ts'
 
@@ -32,7 +34,7 @@ test(
         expect(leaf.revision).toBe(store.revision)
       }
       outcomes.add(store.revision)
-      await store.rememberFormed({ clusterId: '1', token: 'token', formedAt: notBefore })
+      await store.records.rememberFormed({ clusterId: '1', token: 'token', formedAt: notBefore })
     }
     expect(killAt).toBeGreaterThan(10)
     expect(outcomes).toEqual(new Set([2, 3]))

@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { openssl, temporaryFolder } from './openssl.ts'
 
 export const passphrase = 'correct horse'

@@ -2,13 +2,15 @@ import { execFileSync } from 'node:child_process'
 import { createPrivateKey } from 'node:crypto'
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { beforeEach, describe, expect, test, vi } from 'vitest'
-import { exitCode } from '../../../src/base/errors.ts'
-import type { Passphrase } from '../../../src/pki/ca-key.ts'
-import { createPki, openPki } from '../../../src/pki/open.ts'
-import { passphraseFrom } from '../../../src/pki/passphrase.ts'
-import type { PkiStore } from '../../../src/pki/store.ts'
-import { Secret } from '../../../src/base/secret.ts'
+
+import { exitCode } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
+import type { Passphrase } from '#pki/ca-key.ts'
+import { createPki, openPki } from '#pki/open.ts'
+import { passphraseFrom } from '#pki/passphrase.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { openssl, temporaryFolder } from './openssl.ts'
 import { leafRequest, notBefore } from './samples.ts'
 
@@ -57,7 +59,7 @@ describe('a store with a passphrase', () => {
     const store = await open(asked)
     store.leaf('node1', 'server')
     store.trust()
-    await store.rememberFormed({ clusterId: '1', token: 't', formedAt: notBefore })
+    await store.records.rememberFormed({ clusterId: '1', token: 't', formedAt: notBefore })
     expect(asked).not.toHaveBeenCalled()
     await issue(store)
     expect(asked.mock.calls).toEqual([['open']])

@@ -1,10 +1,12 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { createPki, openPki } from '../../../src/pki/open.ts'
-import { readState, withMembers, type RecordedMember, type State } from '../../../src/pki/state.ts'
-import type { PkiStore } from '../../../src/pki/store.ts'
+
+import { createPki, openPki } from '#pki/open.ts'
+import { readState, withMembers, type RecordedMember, type State } from '#pki/state.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { cluster } from '../observe/samples.ts'
 import { notBefore } from './samples.ts'
 
@@ -20,7 +22,7 @@ const named = (found: readonly { name: string }[] | undefined) => found?.map(({ 
 
 async function formed(): Promise<PkiStore> {
   const store = await createPki(dir, 'prod', { key: 'ecdsa-p256', subject: {}, caYears: 1, leafDays: 9 }, notBefore)
-  await store.rememberFormed({ clusterId: 'cc', token: 't', formedAt: notBefore })
+  await store.records.rememberFormed({ clusterId: 'cc', token: 't', formedAt: notBefore })
   return store
 }
 
@@ -34,24 +36,24 @@ const path = (store: PkiStore): string => join(dir, 'prod', String(store.revisio
 
 test('keeps members of an ended cluster until each was seen stopped', async () => {
   const store = await formed()
-  await store.recordMembers(members)
-  await store.recordMembers(members)
+  await store.records.recordMembers(members)
+  await store.records.recordMembers(members)
   expect(store.revision).toBe(3)
-  expect((await reopened()).ended).toEqual([])
-  await store.close(notBefore, members.slice(1))
-  expect(named((await reopened()).ended)).toEqual(['node2', 'node3'])
-  await store.forgetEnded(({ name }) => name === 'node2')
-  expect((await reopened()).ended).toMatchObject([{ name: 'node3', closedAt: notBefore.toISOString() }])
+  expect((await reopened()).records.ended).toEqual([])
+  await store.records.close(notBefore, members.slice(1))
+  expect(named((await reopened()).records.ended)).toEqual(['node2', 'node3'])
+  await store.records.forgetEnded(({ name }) => name === 'node2')
+  expect((await reopened()).records.ended).toMatchObject([{ name: 'node3', closedAt: notBefore.toISOString() }])
 })
 
 test('forgets a member of an ended cluster if a member of the next cluster has its address', async () => {
   const store = await formed()
-  await store.recordMembers(members)
-  await store.close(notBefore)
-  await store.rememberFormed({ clusterId: 'dd', token: 'u', formedAt: notBefore })
+  await store.records.recordMembers(members)
+  await store.records.close(notBefore)
+  await store.records.rememberFormed({ clusterId: 'dd', token: 'u', formedAt: notBefore })
   if (node1 === undefined) throw new Error('no node')
-  await store.recordMembers([node1, { ...node1, name: 'node2', peer: { ...node1.peer, address: '10.9.9.9' } }])
-  expect(named(store.ended)).toEqual(['node2', 'node3'])
+  await store.records.recordMembers([node1, { ...node1, name: 'node2', peer: { ...node1.peer, address: '10.9.9.9' } }])
+  expect(named(store.records.ended)).toEqual(['node2', 'node3'])
 })
 
 test('opens the state of an earlier release, which lacks this list', () => {
@@ -74,7 +76,7 @@ function closedBefore(text: string): State {
 
 test('an earlier release can open this state; members of a cluster that it ends may still run', async () => {
   const store = await formed()
-  await store.recordMembers(members)
+  await store.records.recordMembers(members)
   writeFileSync(path(store), JSON.stringify(closedBefore(readFileSync(path(store), 'utf8'))))
-  expect(named((await reopened()).ended)).toEqual(['node1', 'node2', 'node3'])
+  expect(named((await reopened()).records.ended)).toEqual(['node1', 'node2', 'node3'])
 })

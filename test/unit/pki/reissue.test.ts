@@ -1,9 +1,10 @@
 import { beforeAll, describe, expect, test } from 'vitest'
-import type { KeyPair } from '../../../src/pki/ca.ts'
-import { makeLeaf } from '../../../src/pki/leaf.ts'
-import type { LeafRequest } from '../../../src/pki/leaf.ts'
-import { daysLeft, reissueReasons } from '../../../src/pki/reissue.ts'
-import { sansOf } from '../../../src/pki/sans.ts'
+
+import type { KeyPair } from '#pki/ca.ts'
+import { makeLeaf } from '#pki/leaf.ts'
+import type { LeafRequest } from '#pki/leaf.ts'
+import { daysLeft, reissueReasons } from '#pki/reissue.ts'
+import { sansOf } from '#pki/sans.ts'
 import { leafRequest, notBefore, sampleCa } from './samples.ts'
 
 describe('reissueReasons', () => {

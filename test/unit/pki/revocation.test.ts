@@ -1,10 +1,12 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { beforeEach, describe, expect, test } from 'vitest'
-import { bundleOf } from '../../../src/pki/certificate.ts'
-import { createPki, createPkiFrom, openPki } from '../../../src/pki/open.ts'
-import { readCrl } from '../../../src/pki/revocation/read-crl.ts'
-import type { PkiStore } from '../../../src/pki/store.ts'
+
+import { bundleOf } from '#pki/certificate.ts'
+import { createPki, createPkiFrom, openPki } from '#pki/open.ts'
+import { readCrl } from '#pki/revocation/read-crl.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { openssl, temporaryFolder } from './openssl.ts'
 import { leafRequest, notBefore, sampleCa } from './samples.ts'
 

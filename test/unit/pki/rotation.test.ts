@@ -1,10 +1,12 @@
 import { readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { beforeEach, describe, expect, test } from 'vitest'
-import { exitCode } from '../../../src/base/errors.ts'
-import { signedBy } from '../../../src/pki/certificate.ts'
-import { createPki, openPki } from '../../../src/pki/open.ts'
-import type { PkiStore } from '../../../src/pki/store.ts'
+
+import { exitCode } from '#base/errors.ts'
+import { signedBy } from '#pki/certificate.ts'
+import { createPki, openPki } from '#pki/open.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { temporaryFolder } from './openssl.ts'
 import { leafRequest, notBefore, sampleCa } from './samples.ts'
 

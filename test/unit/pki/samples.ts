@@ -1,7 +1,7 @@
-import { makeCa } from '../../../src/pki/ca.ts'
-import type { KeyPair } from '../../../src/pki/ca.ts'
-import type { LeafRequest } from '../../../src/pki/leaf.ts'
-import { sansOf } from '../../../src/pki/sans.ts'
+import { makeCa } from '#pki/ca.ts'
+import type { KeyPair } from '#pki/ca.ts'
+import type { LeafRequest } from '#pki/leaf.ts'
+import { sansOf } from '#pki/sans.ts'
 
 /** Five minutes ago, the start of validity that `up` also uses. */
 export const notBefore = new Date(Math.floor(Date.now() / 1000) * 1000 - 300_000)

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { canonicalIp, ipOf, sansOf } from '../../../src/pki/sans.ts'
+
+import { canonicalIp, ipOf, sansOf } from '#pki/sans.ts'
 
 describe('sansOf', () => {
   test('separates names and addresses, in canonical form and without duplicates', () => {

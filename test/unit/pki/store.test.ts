@@ -11,11 +11,13 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
+
 import { beforeEach, describe, expect, test } from 'vitest'
-import { DeployError, exitCode } from '../../../src/base/errors.ts'
-import { matchesKey, signedBy } from '../../../src/pki/certificate.ts'
-import { createPki, openPki } from '../../../src/pki/open.ts'
-import type { Node } from '../../../src/inventory/model.ts'
+
+import { DeployError, exitCode } from '#base/errors.ts'
+import type { Node } from '#inventory/model.ts'
+import { matchesKey, signedBy } from '#pki/certificate.ts'
+import { createPki, openPki } from '#pki/open.ts'
 import { cluster } from '../observe/samples.ts'
 import { openssl, temporaryFolder } from './openssl.ts'
 import { leafRequest, notBefore } from './samples.ts'
@@ -122,19 +124,21 @@ describe('certificates', () => {
   test('can be issued by two changes of one process, one after the other', async () => {
     const store = await create()
     const issue = (name: string) => store.issue([{ ...leafRequest(), name }])
-    await Promise.all([issue('node1'), issue('node2'), store.rememberFormed(formed)])
+    await Promise.all([issue('node1'), issue('node2'), store.records.rememberFormed(formed)])
     const again = await reopen()
     expect(again.revision).toBe(4)
-    expect([again.leaf('node1', 'server'), again.leaf('node2', 'server'), again.formed]).not.toContain(undefined)
+    expect([again.leaf('node1', 'server'), again.leaf('node2', 'server'), again.records.formed]).not.toContain(
+      undefined,
+    )
   })
 
   test('are not lost if two processes issue them: the later process fails with a message', async () => {
     await create()
     const [mine, theirs] = [await reopen(), await reopen()]
     await mine.issue([{ ...leafRequest(), name: 'node1' }])
-    await expect(theirs.rememberFormed(formed)).rejects.toThrow(/another run has changed/)
+    await expect(theirs.records.rememberFormed(formed)).rejects.toThrow(/another run has changed/)
     const again = await reopen()
-    expect(again.formed).toBeUndefined()
+    expect(again.records.formed).toBeUndefined()
     expect(again.leaf('node1', 'server')).toBeDefined()
   })
 })
@@ -142,33 +146,33 @@ describe('certificates', () => {
 describe('a formed cluster', () => {
   test('is recorded until it ends, and then a new one may be formed', async () => {
     const store = await create()
-    await store.rememberFormed(formed)
-    expect((await reopen()).formed).toEqual({ ...formed, formedAt: notBefore.toISOString() })
-    await store.close(notBefore)
+    await store.records.rememberFormed(formed)
+    expect((await reopen()).records.formed).toEqual({ ...formed, formedAt: notBefore.toISOString() })
+    await store.records.close(notBefore)
     const closed = await reopen()
-    expect(closed.formed).toBeUndefined()
+    expect(closed.records.formed).toBeUndefined()
     expect(closed.ca()).toEqual(store.ca())
-    await closed.rememberFormed({ ...formed, clusterId: '1', token: 'another' })
+    await closed.records.rememberFormed({ ...formed, clusterId: '1', token: 'another' })
     const state = JSON.parse(readFileSync(join(dir, 'prod', String(closed.revision), 'cluster.json'), 'utf8'))
     expect(state.closed).toEqual([{ ...formed, formedAt: notBefore.toISOString(), closedAt: notBefore.toISOString() }])
   })
 
   test('is not written again if it is already recorded', async () => {
     const store = await create()
-    await store.close(notBefore)
+    await store.records.close(notBefore)
     expect(store.revision).toBe(1)
-    await store.rememberFormed(formed)
-    await store.rememberFormed({ ...formed, formedAt: new Date() })
+    await store.records.rememberFormed(formed)
+    await store.records.rememberFormed({ ...formed, formedAt: new Date() })
     expect(store.revision).toBe(2)
   })
 
   test('cannot be replaced by another cluster', async () => {
     const store = await create()
-    await store.rememberFormed(formed)
-    await expect(store.rememberFormed({ ...formed, clusterId: '1' })).rejects.toMatchObject({
+    await store.records.rememberFormed(formed)
+    await expect(store.records.rememberFormed({ ...formed, clusterId: '1' })).rejects.toMatchObject({
       exitCode: exitCode.refused,
     })
-    expect((await reopen()).formed?.clusterId).toBe(formed.clusterId)
+    expect((await reopen()).records.formed?.clusterId).toBe(formed.clusterId)
   })
 })
 
@@ -231,18 +235,18 @@ test('a removed member is recorded once, until its host is cleaned up', async ()
   const [node1, node2] = cluster().nodes as [Node, Node]
   const store = await create()
   const left = { node: node1, memberId: 'a1', since: '2026-11-20T10:00:00.000Z' }
-  await store.rememberLeft(left)
-  await store.rememberLeft({ ...left, since: '2026-11-21T10:00:00.000Z' })
-  await store.rememberLeft({ ...left, node: node2, memberId: 'b2' })
-  expect((await reopen()).left).toEqual([left, { ...left, node: node2, memberId: 'b2' }])
-  await store.forgetLeft('node1')
-  await store.forgetLeft('node1')
-  expect((await reopen()).left.map(({ node }) => node.name)).toEqual(['node2'])
+  await store.records.rememberLeft(left)
+  await store.records.rememberLeft({ ...left, since: '2026-11-21T10:00:00.000Z' })
+  await store.records.rememberLeft({ ...left, node: node2, memberId: 'b2' })
+  expect((await reopen()).records.left).toEqual([left, { ...left, node: node2, memberId: 'b2' }])
+  await store.records.forgetLeft('node1')
+  await store.records.forgetLeft('node1')
+  expect((await reopen()).records.left.map(({ node }) => node.name)).toEqual(['node2'])
   // After another add and removal, it is another member.
-  await store.rememberLeft({ ...left, node: node2, memberId: 'e5' })
-  expect((await reopen()).left.map(({ memberId }) => memberId)).toEqual(['e5'])
+  await store.records.rememberLeft({ ...left, node: node2, memberId: 'e5' })
+  expect((await reopen()).records.left.map(({ memberId }) => memberId)).toEqual(['e5'])
   const { revision } = store
-  await store.forgetLeft('node3')
+  await store.records.forgetLeft('node3')
   expect(store.revision).toBe(revision)
 })
 
@@ -292,7 +296,7 @@ test('removes the temporary files of a killed run, but only after an hour', asyn
   for (const path of [old, young]) mkdirSync(path, { mode: 0o700 })
   utimesSync(old, notBefore, new Date(Date.now() - 7_200_000))
   expect(await openPki(dir, 'prod')).toBeDefined()
-  await store.rememberFormed(formed)
+  await store.records.rememberFormed(formed)
   expect(readdirSync(join(dir, 'prod')).toSorted()).toEqual(['.new-young', '1', '2'])
 })
 

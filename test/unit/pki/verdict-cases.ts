@@ -1,5 +1,6 @@
 import { ECDH, generateKeyPairSync, type KeyObject } from 'node:crypto'
-import { encode, objectIdentifier, sequence } from '../../../src/pki/encoding/der.ts'
+
+import { encode, objectIdentifier, sequence } from '#pki/encoding/der.ts'
 import { algorithm, craft, craftCa, ecKey, extension, hex, nameOf, pssSignature, text } from './crafted.ts'
 import type { Crafted, Parts } from './crafted.ts'
 

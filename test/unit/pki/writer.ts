@@ -10,7 +10,7 @@ for (const name of ['mkdir', 'writeFile'] as const) {
 for (const name of ['fsyncSync', 'renameSync'] as const) fs[name] = fatal(fs[name] as never) as never
 syncBuiltinESMExports()
 
-const { openPki } = await import('../../../src/pki/open.ts')
+const { openPki } = await import('#pki/open.ts')
 const { leafRequest } = await import('./samples.ts')
 const store = await openPki(dir, 'prod')
 await store?.issue([leafRequest(), leafRequest({ kind: 'peer' })].map((leaf) => ({ ...leaf, name: 'node1' })))

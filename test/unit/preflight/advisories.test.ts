@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { advisoriesOf } from '../../../src/preflight/releases/advisories.ts'
-import { releaseProblems } from '../../../src/preflight/releases/problems.ts'
+
+import { advisoriesOf } from '#preflight/releases/advisories.ts'
+import { releaseProblems } from '#preflight/releases/problems.ts'
 import { cluster, etcd, host } from '../observe/samples.ts'
 
 test.each([

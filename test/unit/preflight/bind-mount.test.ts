@@ -2,8 +2,10 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
-import { mountInsteadOfLink } from '../../../src/preflight/paths.ts'
+
+import { mountInsteadOfLink } from '#preflight/paths.ts'
 
 /** Runs the command with a directory in place of /, where `mount` does nothing. Returns the line for /etc/fstab. */
 function run(root: string, path: string): string {

@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import { decideFormation } from '../../../src/preflight/bootstrap-state.ts'
-import type { ObservedFile, ReachedHost, ObservedState } from '../../../src/observe/state.ts'
-import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import type { Formation, Remembered } from '#desired/formation.ts'
+import type { ObservedFile, ReachedHost, ObservedState } from '#observe/state.ts'
+import { decideFormation } from '#preflight/bootstrap-state.ts'
 import { errorsOf } from '../errors-of.ts'
-import type { Formation, Remembered } from '../../../src/desired/formation.ts'
+import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
 
 const of = cluster()
 const at = layoutOf(of)

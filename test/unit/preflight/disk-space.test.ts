@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { spaceProblems } from '../../../src/preflight/disk-space.ts'
+
+import { spaceProblems } from '#preflight/disk-space.ts'
 import { cluster, host } from '../observe/samples.ts'
 
 const of = cluster()

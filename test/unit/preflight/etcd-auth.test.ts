@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { authProblems } from '../../../src/preflight/etcd-auth.ts'
+
+import { authProblems } from '#preflight/etcd-auth.ts'
 import { cluster, endpoint, etcd, host } from '../observe/samples.ts'
 
 const refusing = { healthy: false, refusesReads: true, trouble: 'etcdserver: user name is empty' }

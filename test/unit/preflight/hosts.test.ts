@@ -1,17 +1,12 @@
 import { describe, expect, test } from 'vitest'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import type { Problem } from '../../../src/engine/problem.ts'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import { preflight } from '../../../src/preflight/hosts.ts'
-import type {
-  ObservedFile,
-  ObservedFirewall,
-  ObservedHost,
-  OtherEtcd,
-  ReachedHost,
-} from '../../../src/observe/state.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import type { Problem } from '#engine/problem.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { slowestClockMs } from '#observe/clock-offsets.ts'
+import type { ObservedFile, ObservedFirewall, ObservedHost, OtherEtcd, ReachedHost } from '#observe/state.ts'
+import { preflight } from '#preflight/hosts.ts'
 import { away, cluster, host, stopped, unit } from '../observe/samples.ts'
-import { slowestClockMs } from '../../../src/observe/clock-offsets.ts'
 
 const of = cluster()
 const at = layoutOf(of)

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { lockoutProblems } from '../../../src/preflight/releases/lockouts.ts'
-import { releaseProblems } from '../../../src/preflight/releases/problems.ts'
+
+import { lockoutProblems } from '#preflight/releases/lockouts.ts'
+import { releaseProblems } from '#preflight/releases/problems.ts'
 import { cluster } from '../observe/samples.ts'
 
 const roles = { db: { readWrite: ['/pg/meta/'] }, viewer: { read: ['/service/'] }, k8s: { readWrite: ['/registry/'] } }

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { DeployError, HostSilent } from '../../../src/base/errors.ts'
-import { mayBeLost, waysWithout } from '../../../src/preflight/lost-host.ts'
-import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
+
+import { DeployError, HostSilent } from '#base/errors.ts'
+import type { ObservedHost, ObservedState } from '#observe/state.ts'
+import { mayBeLost, waysWithout } from '#preflight/lost-host.ts'
 import { away, cluster, etcd, host, memberEntries } from '../observe/samples.ts'
 
 const of = cluster()
@@ -68,7 +69,7 @@ describe('advice that gives up a member or the cluster', () => {
 })
 
 test('a silent host behind a jump host counts like any other', async () => {
-  const { forwardingRefusal } = await import('../../../src/host/ssh2/forward.ts')
+  const { forwardingRefusal } = await import('#host/ssh2/forward.ts')
   const error = (text: string) => forwardingRefusal(new Error(text), '10.0.0.3', 22, 'bastion')
   expect(error('(SSH) Channel open failure: No route to host')).toBeInstanceOf(HostSilent)
   expect(error('(SSH) Channel open failure: Connection refused')).not.toBeInstanceOf(HostSilent)

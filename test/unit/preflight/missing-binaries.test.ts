@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import type { Node } from '../../../src/inventory/model.ts'
-import { missingBinaries } from '../../../src/preflight/missing-binaries.ts'
-import type { ObservedFile } from '../../../src/observe/state.ts'
+
+import type { Node } from '#inventory/model.ts'
+import type { ObservedFile } from '#observe/state.ts'
+import { missingBinaries } from '#preflight/missing-binaries.ts'
 import { cluster, host } from '../observe/samples.ts'
 
 const program: ObservedFile = { type: 'file', mode: 0o755, owner: 'root', group: 'root', size: 1, modifiedS: 1 }

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { missingUnits } from '../../../src/preflight/missing-unit.ts'
+
+import { missingUnits } from '#preflight/missing-unit.ts'
 import { cluster, host, stopped } from '../observe/samples.ts'
 
 const of = cluster()

@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import { managedHeader } from '../../../src/deployed/service/unit.ts'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import type { ReachedHost } from '../../../src/observe/state.ts'
-import { networkProblems } from '../../../src/preflight/network.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { managedHeader } from '#deployed/service/unit.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ReachedHost } from '#observe/state.ts'
+import { networkProblems } from '#preflight/network.ts'
 import { errorsOf } from '../errors-of.ts'
 import { cluster, host, stopped } from '../observe/samples.ts'
 

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import { packageProblems } from '../../../src/preflight/packages.ts'
+
+import type { Cluster } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { packageProblems } from '#preflight/packages.ts'
 import { cluster, host } from '../observe/samples.ts'
-import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
 
 const of = cluster()
 const elsewhere = cluster({ paths: { data: '/srv/etcd' }, service: { name: 'etcd-main', user: 'etcd-main' } })

@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import { quotaProblems } from '../../../src/preflight/quota.ts'
-import { checkQuota } from '../../../src/features/recovery/restore/snapshot-fits.ts'
-import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
-import { EtcdProvider } from '../../../src/session/stages/etcd-provider.ts'
-import { cluster, etcd, host, stopped } from '../observe/samples.ts'
+
+import { checkQuota } from '#features/recovery/restore/snapshot-fits.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ObservedHost, ObservedState } from '#observe/state.ts'
+import { quotaProblems } from '#preflight/quota.ts'
+import { EtcdProvider } from '#session/stages/etcd-provider.ts'
+import { openState } from '#state/state.ts'
 import { errorsOf } from '../errors-of.ts'
-import { openState } from '../../../src/state/state.ts'
+import { cluster, etcd, host, stopped } from '../observe/samples.ts'
 
 const MiB = 2 ** 20
 const withQuota = (quota?: string | number): Cluster =>

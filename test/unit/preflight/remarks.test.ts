@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import { memberRemarks } from '../../../src/preflight/remarks.ts'
-import { onceInstalled, textFile } from '../../../src/desired/file.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { onceInstalled, textFile } from '#desired/file.ts'
+import { memberRemarks } from '#preflight/remarks.ts'
 import { cluster, etcd, host } from '../observe/samples.ts'
 
 const of = cluster({ tls: { mode: 'mutual' } })

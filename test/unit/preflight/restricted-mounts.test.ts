@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { restrictionProblems } from '../../../src/preflight/restricted-mounts.ts'
+
+import { restrictionProblems } from '#preflight/restricted-mounts.ts'
 import { cluster, stopped } from '../observe/samples.ts'
 
 const of = cluster()

@@ -1,12 +1,13 @@
 import { describe, expect, test } from 'vitest'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import { memberEnv } from '../../../src/deployed/member-env.ts'
-import type { Node } from '../../../src/inventory/model.ts'
-import type { AddedToService, ReachedHost } from '../../../src/observe/state.ts'
-import { serviceProblems } from '../../../src/preflight/service.ts'
-import { withoutGiven } from '../../../src/observe/foreign/service-environment.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { memberEnv } from '#deployed/member-env.ts'
+import type { Node } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { withoutGiven } from '#observe/foreign/service-environment.ts'
+import type { AddedToService, ReachedHost } from '#observe/state.ts'
+import { serviceProblems } from '#preflight/service.ts'
 import { cluster, host } from '../observe/samples.ts'
-import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
 
 const of = cluster()
 const node = of.nodes[0] as Node

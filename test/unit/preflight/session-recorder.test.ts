@@ -2,11 +2,13 @@ import { execFileSync } from 'node:child_process'
 import { copyFileSync, mkdtempSync, realpathSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { describe, expect, test } from 'vitest'
-import { recorderProblems } from '../../../src/preflight/system.ts'
+
+import { shellFile } from '#base/shell-file.ts'
+import { recorderProblems } from '#preflight/system.ts'
 import { interpreters } from '../host/local-shell.ts'
 import { cluster } from '../observe/samples.ts'
-import { shellFile } from '../../../src/base/shell-file.ts'
 
 const observeRecorder = shellFile(import.meta.url, '../../../src/observe/probe/recorder.sh')
 

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import { settingsFitProblems } from '../../../src/preflight/settings-fit.ts'
-import type { ReachedHost } from '../../../src/observe/state.ts'
+
+import type { Cluster } from '#inventory/model.ts'
+import type { ReachedHost } from '#observe/state.ts'
+import { settingsFitProblems } from '#preflight/settings-fit.ts'
 import { errorsOf } from '../errors-of.ts'
 import { cluster, host } from '../observe/samples.ts'
 

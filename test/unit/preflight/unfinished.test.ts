@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import type { OperationRecord } from '../../../src/engine/operation.ts'
-import { abortLine, checkUnfinished, unfinishedOperation } from '../../../src/preflight/unfinished.ts'
-import type { ObservedHost } from '../../../src/observe/state.ts'
+
+import type { OperationRecord } from '#engine/operation.ts'
+import { withoutMember } from '#features/members/without-member.ts'
+import type { ObservedHost } from '#observe/state.ts'
+import { abortLine, checkUnfinished, unfinishedOperation } from '#preflight/unfinished.ts'
 import { away, cluster, host } from '../observe/samples.ts'
-import { withoutMember } from '../../../src/features/members/without-member.ts'
 
 const record: OperationRecord = {
   name: 'rotate-certs --ca',

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import { DeployError } from '../../../src/base/errors.ts'
-import { unreachable } from '../../../src/host/ssh-config/reach.ts'
-import { unreachableProblems } from '../../../src/preflight/unreachable.ts'
+
+import { DeployError } from '#base/errors.ts'
+import { unreachable } from '#host/ssh-config/reach.ts'
+import { unreachableProblems } from '#preflight/unreachable.ts'
 import { cluster } from '../observe/samples.ts'
 
 const ofNode = (code: string) => unreachable('node1', '10.0.0.1', 22, Object.assign(new Error(code), { code }))

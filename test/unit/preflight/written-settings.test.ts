@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import { memberEnv } from '../../../src/deployed/member-env.ts'
-import { unitText } from '../../../src/deployed/service/unit.ts'
-import type { Node } from '../../../src/inventory/model.ts'
-import { writtenProblems } from '../../../src/preflight/written-settings.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { memberEnv } from '#deployed/member-env.ts'
+import { unitText } from '#deployed/service/unit.ts'
+import type { Node } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { writtenProblems } from '#preflight/written-settings.ts'
 import { cluster, host } from '../observe/samples.ts'
-import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
 
 const of = cluster()
 const node = of.nodes[0] as Node

@@ -1,8 +1,10 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import type { CommandUnknownOpts } from '@commander-js/extra-typings'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { program } from '../../../src/cli/program.ts'
+
+import { program } from '#cli/program.ts'
 import * as api from '../../../src/index.ts'
 import { below, nameOf } from '../../docs/parse-call.ts'
 import {

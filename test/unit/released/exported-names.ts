@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+
 import { parse } from '@babel/parser'
 import { getBindingIdentifiers, type Statement } from '@babel/types'
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { givenFlags } from '../../../src/session/dialog.ts'
-import { type ChangeOptions } from '../../../src/session/options.ts'
+
+import { givenFlags } from '#session/dialog.ts'
+import { type ChangeOptions } from '#session/options.ts'
 
 test.each<[ChangeOptions, string[]]>([
   [{}, []],

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import { downProvider } from '../../../src/features/cluster/down/provider.ts'
-import type { ObservedFile, ObservedHost, OtherEtcd, ReachedHost } from '../../../src/observe/state.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { downProvider } from '#features/cluster/down/provider.ts'
+import type { ObservedFile, ObservedHost, OtherEtcd, ReachedHost } from '#observe/state.ts'
 import { away, cluster, host, stopped } from '../observe/samples.ts'
 
 const of = cluster()

@@ -1,18 +1,20 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import { readCertificates, signedBy } from '../../../src/pki/certificate.ts'
-import { createPki, openPki } from '../../../src/pki/open.ts'
-import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
-import type { ProviderOptions } from '../../../src/session/stages/cluster-change.ts'
-import { EtcdProvider } from '../../../src/session/stages/etcd-provider.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { rotating } from '#features/certificates/rotate/change.ts'
+import { removing } from '#features/members/removal-checks.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ObservedHost, ObservedState } from '#observe/state.ts'
+import { readCertificates, signedBy } from '#pki/certificate.ts'
+import { createPki, openPki } from '#pki/open.ts'
+import type { ProviderOptions } from '#session/stages/cluster-change.ts'
+import { EtcdProvider } from '#session/stages/etcd-provider.ts'
+import { openState } from '#state/state.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
-import { openState } from '../../../src/state/state.ts'
-import { rotating } from '../../../src/features/certificates/rotate/change.ts'
-import { removing } from '../../../src/features/members/removal-checks.ts'
 
 const dir = join(mkdtempSync(join(tmpdir(), 'removal-')), 'pki')
 const of: Cluster = { ...cluster({ binaries: { installed: '/usr/bin' } }), pki: { dir } }
@@ -152,7 +154,7 @@ test('up warns about a removed member whose host is not cleaned up, unless the h
   const tls = { key: 'ecdsa-p256', subject: {}, caYears: 10, leafDays: 365 } as const
   await createPki(dir, of.name, tls, new Date())
   const store = await openPki(dir, of.name)
-  await store?.rememberLeft({ node: node3, memberId: 'c3', since: '2026-11-20T10:00:00Z' })
+  await store?.records.rememberLeft({ node: node3, memberId: 'c3', since: '2026-11-20T10:00:00Z' })
   const warnings = async (of_: Cluster, now: ObservedState) => {
     const provider = await providerOf({ cluster: of_, may: 'form' })
     return provider

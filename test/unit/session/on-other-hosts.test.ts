@@ -1,19 +1,21 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import { createPki } from '../../../src/pki/open.ts'
-import type { ObservedFile, ObservedHost, ObservedState, ReachedHost } from '../../../src/observe/state.ts'
-import type { ProviderOptions } from '../../../src/session/stages/cluster-change.ts'
-import { EtcdProvider } from '../../../src/session/stages/etcd-provider.ts'
+
+import type { Cluster } from '#inventory/model.ts'
+import type { ObservedFile, ObservedHost, ObservedState, ReachedHost } from '#observe/state.ts'
+import { createPki } from '#pki/open.ts'
+import type { ProviderOptions } from '#session/stages/cluster-change.ts'
+import { EtcdProvider } from '#session/stages/etcd-provider.ts'
+import { openState } from '#state/state.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
-import { openState } from '../../../src/state/state.ts'
 
 const dir = join(mkdtempSync(join(tmpdir(), 'on-others-')), 'pki')
 const of: Cluster = { ...cluster({ binaries: { installed: '/usr/bin' } }), pki: { dir } }
 const store = await createPki(dir, of.name, of.tls, new Date())
-await store.rememberFormed({ clusterId: 'cc', token: 't', formedAt: new Date() })
+await store.records.rememberFormed({ clusterId: 'cc', token: 't', formedAt: new Date() })
 const whole = new Map(
   ['', '/snap', '/wal', '/usr/bin/etcd', '/usr/bin/etcdctl'].map((path) => [
     path.startsWith('/usr') ? path : `/var/lib/etcd/member${path}`,

@@ -1,8 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { up } from '../../../src/features/cluster/up.ts'
+
+import { up } from '#features/cluster/up.ts'
 
 let folder: string
 let stdout = ''

@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { values } from '../../../src/observe/parse/values.ts'
-import { beginOperation } from '../../../src/session/operation/record.ts'
+
+import { values } from '#observe/parse/values.ts'
+import { beginOperation } from '#session/operation/record.ts'
 
 test.each([
   ['ana', 'ana'],

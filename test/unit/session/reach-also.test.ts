@@ -1,8 +1,10 @@
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, expect, test, vi } from 'vitest'
-import { withSession, type EventSessionOptions, type Session } from '../../../src/session/session.ts'
+
+import { withSession, type EventSessionOptions, type Session } from '#session/session.ts'
 import { hostKey, nobodyThere, sshServer } from '../host/ssh-server.ts'
 
 afterEach(() => {

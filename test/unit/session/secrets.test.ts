@@ -1,8 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
-import { secretReader } from '../../../src/session/secrets.ts'
+
+import { secretReader } from '#session/secrets.ts'
 
 test.each(['sesame', 'sesame\n', 'sesame\r\n\r\n', 'sesame\r'])(
   'the file %j contains the secret "sesame"',

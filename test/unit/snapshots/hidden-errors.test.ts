@@ -1,7 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { readFirewall } from '../../../src/observe/network/firewall.ts'
-import { parseHeader } from '../../../src/snapshots/save-script.ts'
-import { shellFile } from '../../../src/base/shell-file.ts'
+
+import { shellFile } from '#base/shell-file.ts'
+import { readFirewall } from '#observe/network/firewall.ts'
+import { parseHeader } from '#snapshots/save-script.ts'
 import { putPrograms, runHere, temporaryFolder } from '../steps/local-script.ts'
 
 test('a snapshot at which etcdutl panics has the first line of the panic in its header', async () => {

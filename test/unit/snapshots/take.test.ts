@@ -2,12 +2,14 @@ import { createHash, randomBytes } from 'node:crypto'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Host, RunOptions, RunResult } from '../../../src/host/host.ts'
-import { download } from '../../../src/snapshots/download.ts'
-import { refuseExisting } from '../../../src/transfer/part-files.ts'
-import { healthiest } from '../../../src/snapshots/take.ts'
-import { parseHeader } from '../../../src/snapshots/save-script.ts'
+
+import type { Host, RunOptions, RunResult } from '#host/host.ts'
+import { download } from '#snapshots/download.ts'
+import { parseHeader } from '#snapshots/save-script.ts'
+import { healthiest } from '#snapshots/take.ts'
+import { refuseExisting } from '#transfer/part-files.ts'
 import { cluster, endpoint, etcd, host, reading, stopped } from '../observe/samples.ts'
 
 const three = cluster()

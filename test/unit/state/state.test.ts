@@ -1,11 +1,12 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 
-import { Secret } from '../../../src/base/secret.ts'
-import type { Cluster, RevealSecret } from '../../../src/inventory/model.ts'
-import { openState } from '../../../src/state/state.ts'
+import { Secret } from '#base/secret.ts'
+import type { Cluster, RevealSecret } from '#inventory/model.ts'
+import { openState } from '#state/state.ts'
 import { cluster } from '../observe/samples.ts'
 
 const { tls } = cluster({ tls: { mode: 'mutual' } })
@@ -27,9 +28,9 @@ test('each call finds what another run has written to pki/ since the last one', 
   const [mine, other] = [open(), open()]
   expect(await mine.openPki()).toBeUndefined()
   const store = await other.createPki(tls, new Date())
-  expect(await mine.openPki()).toMatchObject({ folder: join(folder, 'pki/prod'), formed: undefined })
-  await store.rememberFormed({ clusterId: 'cafe', token: 'token', formedAt: new Date() })
-  expect((await mine.openPki())?.formed?.clusterId).toBe('cafe')
+  expect(await mine.openPki()).toMatchObject({ folder: join(folder, 'pki/prod'), records: { formed: undefined } })
+  await store.records.rememberFormed({ clusterId: 'cafe', token: 'token', formedAt: new Date() })
+  expect((await mine.openPki())?.records.formed?.clusterId).toBe('cafe')
 })
 
 test('the operation record is beside the inventory, and each call reads it again', async () => {

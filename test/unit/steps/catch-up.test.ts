@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest'
-import { failIfFull } from '../../../src/features/cluster/start.ts'
-import type { DesiredState } from '../../../src/desired/state.ts'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import type { ObservedFile, ObservedState, ReachedHost } from '../../../src/observe/state.ts'
-import { reclaimedMark } from '../../../src/observe/data/stored-database.ts'
-import { guard } from '../../../src/preflight/quorum/restart.ts'
-import { writtenQuotaProblems } from '../../../src/preflight/quota.ts'
-import { insteadOfStart } from '../../../src/steps/catch-up.ts'
-import { stopped } from '../../../src/steps/host-change.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import type { DesiredState } from '#desired/state.ts'
+import { failIfFull } from '#features/cluster/start.ts'
+import { reclaimedMark } from '#observe/data/stored-database.ts'
+import type { ObservedFile, ObservedState, ReachedHost } from '#observe/state.ts'
+import { guard } from '#preflight/quorum/restart.ts'
+import { writtenQuotaProblems } from '#preflight/quota.ts'
+import { insteadOfStart } from '#steps/catch-up.ts'
+import { stopped } from '#steps/host-change.ts'
 import { cluster, etcd, host, reading } from '../observe/samples.ts'
 
 const MiB = 2 ** 20

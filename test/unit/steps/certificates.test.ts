@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest'
-import type { Change } from '../../../src/engine/playbook.ts'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import { certificates } from '../../../src/steps/certificates.ts'
-import { bytesContent } from '../../../src/desired/file.ts'
-import type { CertificateGroup } from '../../../src/desired/certificate-requests.ts'
-import type { ObservedState } from '../../../src/observe/state.ts'
-import type { DesiredMember, DesiredState } from '../../../src/desired/state.ts'
-import { cluster, host, stopped } from '../observe/samples.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import type { CertificateGroup } from '#desired/certificate-requests.ts'
+import { bytesContent } from '#desired/file.ts'
+import type { DesiredMember, DesiredState } from '#desired/state.ts'
+import type { Change } from '#engine/playbook.ts'
+import type { ObservedState } from '#observe/state.ts'
+import { certificates } from '#steps/certificates.ts'
 import { desiredState } from '../desired/samples.ts'
+import { cluster, host, stopped } from '../observe/samples.ts'
 
 const of = cluster({ tls: { mode: 'mutual' } })
 const at = layoutOf(of)

@@ -1,15 +1,16 @@
 import { describe, expect, test } from 'vitest'
-import { layoutOf, walDirOf } from '../../../src/deployed/layout.ts'
-import { managedHeader, unitText } from '../../../src/deployed/service/unit.ts'
-import type { Cluster, Paths } from '../../../src/inventory/model.ts'
-import { checkForeignTraces } from '../../../src/observe/foreign/traces.ts'
-import { decideFormation } from '../../../src/preflight/bootstrap-state.ts'
-import { checkHostIsOurs } from '../../../src/preflight/data/foreign.ts'
-import { preflight } from '../../../src/preflight/hosts.ts'
-import type { ObservedFile, ReachedHost, ObservedState } from '../../../src/observe/state.ts'
-import { away, cluster, host, stopped } from '../observe/samples.ts'
+
+import { layoutOf, walDirOf } from '#deployed/layout.ts'
+import { managedHeader, unitText } from '#deployed/service/unit.ts'
+import type { Cluster, Paths } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { checkForeignTraces } from '#observe/foreign/traces.ts'
+import type { ObservedFile, ReachedHost, ObservedState } from '#observe/state.ts'
+import { decideFormation } from '#preflight/bootstrap-state.ts'
+import { checkHostIsOurs } from '#preflight/data/foreign.ts'
+import { preflight } from '#preflight/hosts.ts'
 import { errorsOf } from '../errors-of.ts'
-import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
+import { away, cluster, host, stopped } from '../observe/samples.ts'
 
 const names = ['node1', 'node2', 'node3']
 const directory: ObservedFile = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 1, modifiedS: 0 }

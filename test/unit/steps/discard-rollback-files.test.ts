@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import { discardRollbackFiles } from '../../../src/steps/discard-rollback-files.ts'
-import type { ObservedFile, ReachedHost } from '../../../src/observe/state.ts'
-import type { DesiredState } from '../../../src/desired/state.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import type { DesiredState } from '#desired/state.ts'
+import type { ObservedFile, ReachedHost } from '#observe/state.ts'
+import { discardRollbackFiles } from '#steps/discard-rollback-files.ts'
 import { cluster, etcd, host, stopped } from '../observe/samples.ts'
 
 const of = cluster()

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { giveData } from '../../../src/steps/directories.ts'
-import { reached, type ObservedFile, type ReachedHost } from '../../../src/observe/state.ts'
+
+import { reached, type ObservedFile, type ReachedHost } from '#observe/state.ts'
+import { giveData } from '#steps/directories.ts'
 import { cluster, host, stopped } from '../observe/samples.ts'
 
 const of = cluster({ paths: { wal: '/wal' } })

@@ -1,7 +1,8 @@
 import fc from 'fast-check'
-import type { MemberEntry } from '../../../src/etcd/etcdctl-output.ts'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
+
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ObservedHost, ObservedState } from '#observe/state.ts'
 import { away, cluster, etcd, host, stopped } from '../observe/samples.ts'
 
 /** One host of a real cluster, at 10.0.0.N. */

@@ -1,8 +1,9 @@
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Script } from '../../../src/host/host.ts'
-import { runBlocks } from '../../../src/host/shell/run.ts'
+
+import type { Script } from '#host/host.ts'
+import { runBlocks } from '#host/shell/run.ts'
 import { localShell, runOptions } from '../host/local-shell.ts'
 
 /** Runs the script of a change in a local shell, in the same way as on a host: `set -eu`, C locale, arguments, installed files. */

@@ -1,8 +1,9 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { mayTakeDown, quorumOf } from '../../../src/etcd/quorum.ts'
-import { memberOfNode, voters } from '../../../src/observe/members.ts'
-import { reached } from '../../../src/observe/state.ts'
+
+import { mayTakeDown, quorumOf } from '#etcd/quorum.ts'
+import { memberOfNode, voters } from '#observe/members.ts'
+import { reached } from '#observe/state.ts'
 import { testSeed } from '../../instruments/seeded.ts'
 import { entriesOf, idOf, inventoryOf, observed, worlds, type World } from './identity-worlds.ts'
 

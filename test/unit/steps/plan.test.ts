@@ -1,17 +1,18 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import up from '../../../playbooks/up.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { runsAsDesired } from '#desired/compare-process.ts'
+import { onceInstalled } from '#desired/file.ts'
+import { allWaves } from '#engine/plan.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { isHealthy } from '#observe/members.ts'
+import { reached, withFiles, type ReachedHost, type ObservedState } from '#observe/state.ts'
+import { guard } from '#preflight/quorum/restart.ts'
 import restart from '../../../playbooks/restart.ts'
-import { allWaves } from '../../../src/engine/plan.ts'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import { onceInstalled } from '../../../src/desired/file.ts'
-import { guard } from '../../../src/preflight/quorum/restart.ts'
-import { isHealthy } from '../../../src/observe/members.ts'
-import { runsAsDesired } from '../../../src/desired/compare-process.ts'
-import { reached, withFiles, type ReachedHost, type ObservedState } from '../../../src/observe/state.ts'
-import { cluster, etcd, host, memberEntries, stopped, unit } from '../observe/samples.ts'
+import up from '../../../playbooks/up.ts'
 import { desiredState } from '../desired/samples.ts'
+import { cluster, etcd, host, memberEntries, stopped, unit } from '../observe/samples.ts'
 
 const [stage] = up.stages
 if (stage === undefined) throw new Error('up has a stage')

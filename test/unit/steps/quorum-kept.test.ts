@@ -1,12 +1,13 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { nextWave } from '../../../src/engine/plan.ts'
-import { leaveCluster } from '../../../src/features/members/remove-steps.ts'
-import { withHost, type ObservedState } from '../../../src/observe/state.ts'
+
+import { nextWave } from '#engine/plan.ts'
+import { leaveCluster } from '#features/members/remove-steps.ts'
+import { withHost, type ObservedState } from '#observe/state.ts'
+import { desiredState } from '../desired/samples.ts'
 import { adds, cases, removes, replaces } from './quorum-cases.ts'
 import { formed, mixtures, ofSize, observedIn, type Mixture } from './quorum-states.ts'
 import { harmOf, interrupted, voting, walk } from './quorum-walk.ts'
-import { desiredState } from '../desired/samples.ts'
 
 describe('from any state of 1 to 9 members, every wave that is not refused keeps a majority', () => {
   test.each(Object.entries(cases))('%s', (_, caseOf) => {

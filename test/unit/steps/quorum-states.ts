@@ -1,10 +1,11 @@
 import fc from 'fast-check'
-import type { MemberEntry } from '../../../src/etcd/etcdctl-output.ts'
-import { clientUrls, peerUrl } from '../../../src/inventory/network/urls.ts'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
-import { away, cluster, etcd, host, stopped, unit } from '../observe/samples.ts'
+
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { clientUrls, peerUrl } from '#inventory/network/urls.ts'
+import type { ObservedHost, ObservedState } from '#observe/state.ts'
 import { desiredState } from '../desired/samples.ts'
+import { away, cluster, etcd, host, stopped, unit } from '../observe/samples.ts'
 
 /** The states of a member. A `hung` member does not answer, a `slow` one has a leader but fails reads. Both may still vote. */
 const states = [

@@ -1,18 +1,20 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { describe, expect, onTestFinished, test } from 'vitest'
+
+import type { OperationRecord } from '#engine/operation.ts'
+import { allWaves } from '#engine/plan.ts'
+import { stopProvider } from '#features/cluster/stop.ts'
+import { reached, type ObservedHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
+import { checkStartQuorum } from '#preflight/quorum/start.ts'
+import { arithmeticOfAll, stopInTurn } from '#steps/stop.ts'
 import start from '../../../playbooks/start.ts'
 import stop from '../../../playbooks/stop.ts'
-import { allWaves } from '../../../src/engine/plan.ts'
-import type { OperationRecord } from '../../../src/engine/operation.ts'
-import { checkStartQuorum } from '../../../src/preflight/quorum/start.ts'
-import { reached, type ObservedHost, type ReachedHost, type ObservedState } from '../../../src/observe/state.ts'
-import { arithmeticOfAll, stopInTurn } from '../../../src/steps/stop.ts'
-import { stopProvider } from '../../../src/features/cluster/stop.ts'
-import { away, cluster, etcd, host, stopped, unit } from '../observe/samples.ts'
-import { putPrograms, runHere, temporaryFolder } from './local-script.ts'
 import { desiredState } from '../desired/samples.ts'
 import { errorsOf, refusalOf } from '../errors-of.ts'
+import { away, cluster, etcd, host, stopped, unit } from '../observe/samples.ts'
+import { putPrograms, runHere, temporaryFolder } from './local-script.ts'
 
 const of = cluster()
 const formed = { kind: 'formed', token: 't', clusterId: 'cc' } as const

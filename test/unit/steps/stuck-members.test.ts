@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest'
+
+import type { Formation } from '#desired/formation.ts'
+import type { DesiredState } from '#desired/state.ts'
+import { allWaves } from '#engine/plan.ts'
+import type { ReachedHost } from '#observe/state.ts'
+import { start } from '#steps/start.ts'
 import restart from '../../../playbooks/restart.ts'
-import type { DesiredState } from '../../../src/desired/state.ts'
-import type { Formation } from '../../../src/desired/formation.ts'
-import { allWaves } from '../../../src/engine/plan.ts'
-import type { ReachedHost } from '../../../src/observe/state.ts'
-import { start } from '../../../src/steps/start.ts'
 import { cluster, etcd, host, unit } from '../observe/samples.ts'
 
 const of = cluster()

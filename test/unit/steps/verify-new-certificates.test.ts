@@ -1,15 +1,17 @@
+import { execFileSync } from 'node:child_process'
 import { mkdir, readFile, readdir, writeFile } from 'node:fs/promises'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
-import { execFileSync } from 'node:child_process'
+
 import { expect, onTestFinished, test } from 'vitest'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import { bytesContent, putFiles } from '../../../src/desired/file.ts'
-import { withProof } from '../../../src/steps/certificates.ts'
-import type { ObservedState } from '../../../src/observe/state.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { bytesContent, putFiles } from '#desired/file.ts'
+import type { ObservedState } from '#observe/state.ts'
+import { withProof } from '#steps/certificates.ts'
+import { desiredState } from '../desired/samples.ts'
 import { cluster, host } from '../observe/samples.ts'
 import { putPrograms, runHere, temporaryFolder } from './local-script.ts'
-import { desiredState } from '../desired/samples.ts'
 
 /** A fake etcdctl that fails if the file `rejected` lists the certificate for the contacted member, `itself` or `other`. */
 const etcdctl = `

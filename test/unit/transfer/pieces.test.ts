@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { firstPace, nextPiece, paceAfter } from '../../../src/transfer/pieces.ts'
+
+import { firstPace, nextPiece, paceAfter } from '#transfer/pieces.ts'
 
 const sizeBytes = 2 ** 30
 

@@ -1,13 +1,15 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import type { RunEvent } from '../../../src/engine/events.ts'
-import { snapshotToRestore } from '../../../src/etcd/snapshot/snapshot-status.ts'
-import type { Host } from '../../../src/host/host.ts'
-import { runBlocks } from '../../../src/host/shell/run.ts'
-import { downloadFile, type RemoteFile } from '../../../src/transfer/download.ts'
-import { uploadSnapshot } from '../../../src/transfer/upload.ts'
+
+import type { RunEvent } from '#engine/events.ts'
+import { snapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
+import type { Host } from '#host/host.ts'
+import { runBlocks } from '#host/shell/run.ts'
+import { downloadFile, type RemoteFile } from '#transfer/download.ts'
+import { uploadSnapshot } from '#transfer/upload.ts'
 import { sealed } from '../etcd/bbolt-file.ts'
 import { interpreters, localShell } from '../host/local-shell.ts'
 import { recordingSudo } from '../host/recording-sudo.ts'
@@ -16,8 +18,8 @@ import { temporaryFolder } from '../steps/local-script.ts'
 const pieceBytes = 1_200_000
 
 // Pieces of a fixed size, of which every second one is packed.
-vi.mock('../../../src/transfer/pieces.ts', async (original) => {
-  const real = await original<typeof import('../../../src/transfer/pieces.ts')>()
+vi.mock('#transfer/pieces.ts', async (original) => {
+  const real = await original<typeof import('#transfer/pieces.ts')>()
   const inPieces: typeof real.inPieces = async ({ offset, sizeBytes }, move) => {
     for (let at = offset, isPacked = false; at < sizeBytes; at += 1_200_000, isPacked = !isPacked)
       await move({ offset: at, length: Math.min(1_200_000, sizeBytes - at), isPacked })

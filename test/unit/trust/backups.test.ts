@@ -1,14 +1,16 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import fc from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { layoutOf } from '../../../src/deployed/layout.ts'
-import type { BackupJson } from '../../../src/features/past/backups/backup-model.ts'
-import { copiedBackups, copiesIn } from '../../../src/features/past/backups/copies.ts'
-import { parseBackups } from '../../../src/features/past/backups/parse-backups.ts'
-import { parseStatus } from '../../../src/features/recovery/on-hosts/examine-databases.ts'
-import { parseFound } from '../../../src/features/recovery/on-hosts/host-file.ts'
-import { isKeptFolder, parseHeader } from '../../../src/snapshots/save-script.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import type { BackupJson } from '#features/past/backups/backup-model.ts'
+import { copiedBackups, copiesIn } from '#features/past/backups/copies.ts'
+import { parseBackups } from '#features/past/backups/parse-backups.ts'
+import { parseStatus } from '#features/recovery/on-hosts/examine-databases.ts'
+import { parseFound } from '#features/recovery/on-hosts/host-file.ts'
+import { isKeptFolder, parseHeader } from '#snapshots/save-script.ts'
 import { cluster } from '../observe/samples.ts'
 import { temporaryFolder } from '../steps/local-script.ts'
 

@@ -1,11 +1,11 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
-import { operationText, type OperationRecord } from '../../../src/engine/operation.ts'
-import { endpoints, wished } from '../../../src/inventory/move.ts'
-import { readClaim } from '../../../src/observe/parse/claim.ts'
-import { abortLine, unfinishedOperation } from '../../../src/preflight/unfinished.ts'
-import { operationKinds } from '../../../src/session/feature.ts'
+import { operationText, type OperationRecord } from '#engine/operation.ts'
+import { endpoints, wished } from '#inventory/move.ts'
+import { readClaim } from '#observe/parse/claim.ts'
+import { abortLine, unfinishedOperation } from '#preflight/unfinished.ts'
+import { operationKinds } from '#session/feature.ts'
 import { cluster, host } from '../observe/samples.ts'
 import { anyText, hostileValues, marker, plantedEverywhere } from './planted.ts'
 

@@ -1,18 +1,18 @@
 import { expect, test } from 'vitest'
 
-import { initialCluster } from '../../../src/inventory/network/urls.ts'
-import { unconfirmedMoves } from '../../../src/features/addresses/claimed-moves.ts'
-import { confirmRestoration } from '../../../src/features/recovery/restore/confirm-claim.ts'
-import { endpoints } from '../../../src/inventory/move.ts'
-import { readClaim } from '../../../src/observe/parse/claim.ts'
-import type { Session } from '../../../src/session/session.ts'
+import { unconfirmedMoves } from '#features/addresses/claimed-moves.ts'
+import { confirmRestoration } from '#features/recovery/restore/confirm-claim.ts'
+import { endpoints } from '#inventory/move.ts'
+import { initialCluster } from '#inventory/network/urls.ts'
+import { readClaim } from '#observe/parse/claim.ts'
+import type { Session } from '#session/session.ts'
 import { cluster, etcd, host } from '../observe/samples.ts'
 
 const of = cluster()
 const healthy = {
   hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name, { etcd: etcd(of, name, { clusterId: 'cc' }) })])),
 }
-const store = { formed: { clusterId: 'cc', members: of.nodes }, ended: [], closed: [{ clusterId: 'bb' }] }
+const store = { records: { formed: { clusterId: 'cc', members: of.nodes }, ended: [], closed: [{ clusterId: 'bb' }] } }
 const session = {
   cluster: of,
   connections: new Map(),

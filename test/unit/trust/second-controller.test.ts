@@ -1,28 +1,29 @@
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 
-import { changeIp } from '../../../src/features/addresses/command.ts'
-import { rotateCerts } from '../../../src/features/certificates/rotate/command.ts'
-import { tlsEnable } from '../../../src/features/certificates/tls-enable/command.ts'
-import { plan } from '../../../src/features/cluster/plan.ts'
-import { execRolling } from '../../../src/features/exec/rolling.ts'
-import { memberRemove } from '../../../src/features/members/remove.ts'
-import { memberReplace } from '../../../src/features/members/replace.ts'
-import { recover } from '../../../src/features/recovery/recover/command.ts'
-import { status } from '../../../src/features/status/command.ts'
-import { upgrade } from '../../../src/features/upgrade/command.ts'
-import { connectAll } from '../../../src/host/connect.ts'
-import { loadInventory } from '../../../src/inventory/load.ts'
-import type { Cluster } from '../../../src/inventory/model.ts'
-import { endpoints, wished } from '../../../src/inventory/move.ts'
-import { createPki, openPki } from '../../../src/pki/open.ts'
-import { writeOperation } from '../../../src/state/record-file.ts'
+import { changeIp } from '#features/addresses/command.ts'
+import { rotateCerts } from '#features/certificates/rotate/command.ts'
+import { tlsEnable } from '#features/certificates/tls-enable/command.ts'
+import { plan } from '#features/cluster/plan.ts'
+import { execRolling } from '#features/exec/rolling.ts'
+import { memberRemove } from '#features/members/remove.ts'
+import { memberReplace } from '#features/members/replace.ts'
+import { recover } from '#features/recovery/recover/command.ts'
+import { status } from '#features/status/command.ts'
+import { upgrade } from '#features/upgrade/command.ts'
+import { connectAll } from '#host/connect.ts'
+import { loadInventory } from '#inventory/load.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { endpoints, wished } from '#inventory/move.ts'
+import { createPki, openPki } from '#pki/open.ts'
+import { writeOperation } from '#state/record-file.ts'
 import { FakeCluster } from '../cli/fake-cluster.ts'
 import { marker } from './planted.ts'
 
-vi.mock('../../../src/host/connect.ts')
+vi.mock('#host/connect.ts')
 
 const entry = (n: number): string => `    node${n}: { address: '10.0.0.${n}' },\n`
 const inventory = (nodes: number[], tls = 'off'): string => `export default {
@@ -54,7 +55,7 @@ beforeEach(async () => {
   vi.mocked(connectAll).mockImplementation(async (targets) => fake.connections(targets.keys()))
   const tls = { key: 'ecdsa-p256', subject: {}, caYears: 1, leafDays: 9 } as const
   const pki = await createPki(join(folder, 'pki'), 'prod', tls, new Date())
-  await pki.rememberFormed({ clusterId: 'cc', token: 't', formedAt: new Date() })
+  await pki.records.rememberFormed({ clusterId: 'cc', token: 't', formedAt: new Date() })
 })
 afterEach(() => {
   vi.restoreAllMocks()
@@ -118,7 +119,7 @@ test.each([
   ],
 ])('%s --abort cancels a claim without its edit of the inventory', async (name, args, run) => {
   writeInventory(inventory([1, 2]))
-  await (await openPki(join(folder, 'pki'), 'prod'))?.recordMembers(cluster.nodes)
+  await (await openPki(join(folder, 'pki'), 'prod'))?.records.recordMembers(cluster.nodes)
   plant(name, { ...args(), edit: editWithCode() })
   const code = await run()
   expect(existsSync(markerFile())).toBe(false)
@@ -143,7 +144,7 @@ test('the SSH options of a removed member come from the controller', async () =>
   Object.assign(fake.hosts.get('node3') ?? {}, { answers: false })
   expect(await memberRemove('node3', yes()), printed).toBe(0)
   expect(fake.members).toEqual(['node1', 'node2'])
-  const left = (await openPki(join(folder, 'pki'), 'prod'))?.left
+  const left = (await openPki(join(folder, 'pki'), 'prod'))?.records.left
   expect(left?.map(({ node }) => node.ssh)).toEqual([node3().ssh])
 })
 

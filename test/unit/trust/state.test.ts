@@ -3,6 +3,7 @@ import { symlinkSync, writeFileSync } from 'node:fs'
 import { join, normalize } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
+
 import {
   array,
   assert,
@@ -17,15 +18,16 @@ import {
 } from 'fast-check'
 import { pack } from 'tar-stream'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { Secret } from '../../../src/base/secret.ts'
-import { sharedStatesIn } from '../../../src/deployed/shared-state-path.ts'
-import { digestOf } from '../../../src/features/state/files.ts'
-import { newKey, seal, type StateKey } from '../../../src/features/state/format/keyring.ts'
-import { openSealed, type Opened } from '../../../src/features/state/format/stored.ts'
-import { longestHistory } from '../../../src/features/state/history.ts'
-import { HostShelves, idIn } from '../../../src/features/state/hosts/shelves.ts'
-import { newestCopy } from '../../../src/features/state/takeover/copies.ts'
-import type { RunOptions } from '../../../src/host/host.ts'
+
+import { Secret } from '#base/secret.ts'
+import { sharedStatesIn } from '#deployed/shared-state-path.ts'
+import { digestOf } from '#features/state/files.ts'
+import { newKey, seal, type StateKey } from '#features/state/format/keyring.ts'
+import { openSealed, type Opened } from '#features/state/format/stored.ts'
+import { longestHistory } from '#features/state/history.ts'
+import { HostShelves, idIn } from '#features/state/hosts/shelves.ts'
+import { newestCopy } from '#features/state/takeover/copies.ts'
+import type { RunOptions } from '#host/host.ts'
 import { testSeed } from '../../instruments/seeded.ts'
 import { Controller, hostNames, inventory, quickVault, twoControllers, value } from '../features/state/controllers.ts'
 import { temporaryFolder } from '../pki/openssl.ts'

@@ -3,8 +3,8 @@ import { stripVTControlCharacters } from 'node:util'
 
 import { beforeEach, describe, expect, test } from 'vitest'
 
-import type { DeployError } from '../../../src/base/errors.ts'
-import { createAsk } from '../../../src/ui/ask.ts'
+import type { DeployError } from '#base/errors.ts'
+import { createAsk } from '#ui/ask.ts'
 
 let shown = ''
 let isRaw = false

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { byTime } from '../../../src/ui/by-time.ts'
+
+import { byTime } from '#ui/by-time.ts'
 
 function sorted(hosts: string[]) {
   const printed: string[] = []

@@ -1,8 +1,8 @@
 import { Chalk } from 'chalk'
 import { expect, test } from 'vitest'
 
-import { noColors } from '../../../src/ui/colors.ts'
-import { diffLines } from '../../../src/ui/diff.ts'
+import { noColors } from '#ui/colors.ts'
+import { diffLines } from '#ui/diff.ts'
 
 const diff = '--- etcd.env\n+++ etcd.env\n@@ -1,2 +1,2 @@\n NAME=node1\n-QUOTA=2\n+QUOTA=8\u001b[2J\n'
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 
-import { DeployError, DeployErrors } from '../../../src/base/errors.ts'
-import { noColors } from '../../../src/ui/colors.ts'
-import { errorJson, exitCodeOf, wordError } from '../../../src/ui/errors.ts'
+import { DeployError, DeployErrors } from '#base/errors.ts'
+import { noColors } from '#ui/colors.ts'
+import { errorJson, exitCodeOf, wordError } from '#ui/errors.ts'
 
 const portTaken = new DeployError({
   message: 'the peer port is taken',

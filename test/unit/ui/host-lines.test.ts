@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { loadColors, noColors } from '../../../src/ui/colors.ts'
-import { hostLines, linesForPeople, linesForPrograms, type LineForm } from '../../../src/ui/host-lines.ts'
+
+import { loadColors, noColors } from '#ui/colors.ts'
+import { hostLines, linesForPeople, linesForPrograms, type LineForm } from '#ui/host-lines.ts'
 
 const hosts = ['a', 'node10']
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import type { RunEvent } from '../../../src/engine/events.ts'
-import { jsonRenderer } from '../../../src/ui/json.ts'
+
+import type { RunEvent } from '#engine/events.ts'
+import { jsonRenderer } from '#ui/json.ts'
 
 const upload = { type: 'progress', id: 'c1', host: 'node1', what: 'push etcd', total: 1000, unit: 'bytes' } as const
 

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { lineCutter } from '../../../src/ui/line-cutter.ts'
+
+import { lineCutter } from '#ui/line-cutter.ts'
 
 function cutAll(bytes: Buffer, cuts: readonly number[] = []): string[] {
   const cutter = lineCutter()

@@ -1,10 +1,10 @@
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 
-import type { RunEvent } from '../../../src/engine/events.ts'
-import { noColors } from '../../../src/ui/colors.ts'
-import { jsonLine } from '../../../src/ui/json.ts'
-import { plainRenderer } from '../../../src/ui/plain.ts'
-import { Secret } from '../../../src/base/secret.ts'
+import { Secret } from '#base/secret.ts'
+import type { RunEvent } from '#engine/events.ts'
+import { noColors } from '#ui/colors.ts'
+import { jsonLine } from '#ui/json.ts'
+import { plainRenderer } from '#ui/plain.ts'
 
 let nowMs = 0
 let text = ''

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 
-import { loadColors, noColors, wantsColors } from '../../../src/ui/colors.ts'
-import { chooseRenderer } from '../../../src/ui/renderer.ts'
+import { loadColors, noColors, wantsColors } from '#ui/colors.ts'
+import { chooseRenderer } from '#ui/renderer.ts'
 
 describe('the renderer', () => {
   test.each([

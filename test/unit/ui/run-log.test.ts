@@ -4,8 +4,8 @@ import { join } from 'node:path'
 
 import { expect, onTestFinished, test } from 'vitest'
 
-import type { RunEvent } from '../../../src/engine/events.ts'
-import { openRunLog } from '../../../src/ui/run-log.ts'
+import type { RunEvent } from '#engine/events.ts'
+import { openRunLog } from '#ui/run-log.ts'
 
 const event: RunEvent = { type: 'note', message: 'hello' }
 

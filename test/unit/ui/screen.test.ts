@@ -1,6 +1,8 @@
 import { EventEmitter } from 'node:events'
+
 import { expect, test } from 'vitest'
-import { fitting, openScreen } from '../../../src/ui/screen.ts'
+
+import { fitting, openScreen } from '#ui/screen.ts'
 
 test.each([
   ['a text that fits is complete', 'a\nb\nc', 80, 3, ['a', 'b', 'c']],

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
-import { noColors } from '../../../src/ui/colors.ts'
-import { summaryLines } from '../../../src/ui/summary.ts'
+import { noColors } from '#ui/colors.ts'
+import { summaryLines } from '#ui/summary.ts'
 
 const nothing = {
   durationMs: 840,

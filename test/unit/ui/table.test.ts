@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
-import { noColors } from '../../../src/ui/colors.ts'
-import { table } from '../../../src/ui/table.ts'
+import { noColors } from '#ui/colors.ts'
+import { table } from '#ui/table.ts'
 
 const columns = [{ title: 'NAME' }, { title: 'DB', align: 'right' as const }, { title: 'HEALTH' }]
 const red = (text: string) => `\u001b[31m${text}\u001b[39m`

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 
-import { clean, cleanLine, cut, lastLines, pad, widthOf, wrap } from '../../../src/ui/text.ts'
+import { clean, cleanLine, cut, lastLines, pad, widthOf, wrap } from '#ui/text.ts'
 
 describe("a host's text is cleaned:", () => {
   test.each([

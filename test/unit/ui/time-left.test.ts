@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { msLeft } from '../../../src/ui/time-left.ts'
+
+import { msLeft } from '#ui/time-left.ts'
 
 test.for([
   { done: 1, afterMs: 8000, leftMs: undefined },

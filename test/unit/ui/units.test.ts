@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { amountText, bytesText, durationText, secondsText, expiryText, validityText } from '../../../src/ui/units.ts'
+import { amountText, bytesText, durationText, secondsText, expiryText, validityText } from '#ui/units.ts'
 
 test.each([
   [0, '0 bytes'],

@@ -1,12 +1,12 @@
-import { suggest } from '../../../base/suggest.ts'
-import { starterText } from '../../../etcd/found-member.ts'
-import type { Cluster, NodeName } from '../../../inventory/model.ts'
-import type { FoundEtcd } from '../../../found/etcd.ts'
-import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import type { Session } from '../../../session/session.ts'
+import { suggest } from '#base/suggest.ts'
+import { starterText } from '#etcd/found-member.ts'
+import { caKeyOf } from '#found/access.ts'
+import { issuerOf, peerIssuerOf } from '#found/admission.ts'
+import type { FoundEtcd } from '#found/etcd.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { Session } from '#session/session.ts'
 import { holdPackages, renewApiserverClient } from './offers.ts'
-import { issuerOf, peerIssuerOf } from '../../../found/admission.ts'
-import { caKeyOf } from '../../../found/access.ts'
 
 /** Reports what could still destroy a converted cluster, what its clients need, and where the CA's key has copies. */
 export async function reportAftermath(

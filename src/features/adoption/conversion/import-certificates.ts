@@ -1,23 +1,24 @@
 import { randomBytes } from 'node:crypto'
-import { suggest } from '../../../base/suggest.ts'
-import { hostOf } from '../../../engine/observe.ts'
-import { DeployError, refusedError } from '../../../base/errors.ts'
-import { adminName } from '../../../desired/certificate-requests.ts'
-import { runScript } from '../../../engine/run-script.ts'
-import type { NodeName } from '../../../inventory/model.ts'
-import { clientCertificates, keyOf } from '../../../found/access.ts'
-import { revocationsOf } from '../../../found/admission.ts'
-import { certificateAt, fileOf, type CertificateFile, type FoundEtcd } from '../../../found/etcd.ts'
-import type { KeyPair } from '../../../pki/ca.ts'
-import { matchesKey } from '../../../pki/certificate.ts'
-import { readForeignKey } from '../../../pki/foreign/key.ts'
-import type { StorableCa } from '../../../pki/files.ts'
+
+import { DeployError, refusedError } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
+import { suggest } from '#base/suggest.ts'
+import { adminName } from '#desired/certificate-requests.ts'
+import { hostOf } from '#engine/observe.ts'
+import { runScript } from '#engine/run-script.ts'
+import { clientCertificates, keyOf } from '#found/access.ts'
+import { revocationsOf } from '#found/admission.ts'
+import { certificateAt, fileOf, type CertificateFile, type FoundEtcd } from '#found/etcd.ts'
+import type { NodeName } from '#inventory/model.ts'
+import type { KeyPair } from '#pki/ca.ts'
+import { matchesKey } from '#pki/certificate.ts'
+import type { StorableCa } from '#pki/files.ts'
+import { readForeignKey } from '#pki/foreign/key.ts'
+import { keyPem } from '#pki/keys.ts'
+import type { AdoptedPki } from '#pki/open.ts'
+import { isSignerOf } from '#pki/signer/issuing-ca.ts'
+import type { Session } from '#session/session.ts'
 import { foundCas, type FoundCa } from '../survey/found-cas.ts'
-import { keyPem } from '../../../pki/keys.ts'
-import type { AdoptedPki } from '../../../pki/open.ts'
-import { Secret } from '../../../base/secret.ts'
-import type { Session } from '../../../session/session.ts'
-import { isSignerOf } from '../../../pki/signer/issuing-ca.ts'
 
 /**
  * Creates `pki/` with the certificates and keys that the members use now, so that a conversion changes none of them.
@@ -33,7 +34,7 @@ export async function importCertificates(
   const found = foundCas(etcds, given)
   if (cluster.tls.mode === 'off' || found.length === 0) {
     const store = await session.state.createPki(cluster.tls, new Date())
-    await store.rememberFormed({ ...formed, formedAt: new Date() })
+    await store.records.rememberFormed({ ...formed, formedAt: new Date() })
     return
   }
   const cas = await Promise.all(found.map((ca) => withKey(session, ca)))

@@ -1,12 +1,12 @@
-import { clientRequest } from '../../../desired/client-certificate.ts'
-import { bytesContent } from '../../../desired/file.ts'
-import { issueTimes } from '../../../desired/issue-times.ts'
-import { DeployError, exitCode } from '../../../base/errors.ts'
-import { runScript } from '../../../engine/run-script.ts'
-import type { Script } from '../../../host/host.ts'
-import type { ObservedState } from '../../../observe/state.ts'
-import type { PkiStore } from '../../../pki/store.ts'
-import type { Session } from '../../../session/session.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
+import { clientRequest } from '#desired/client-certificate.ts'
+import { bytesContent } from '#desired/file.ts'
+import { issueTimes } from '#desired/issue-times.ts'
+import { runScript } from '#engine/run-script.ts'
+import type { Script } from '#host/host.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import type { Session } from '#session/session.ts'
 
 /** Keeps apt from removing the previous etcd's packages, as a purge deletes data. Returns false if the user refuses. */
 export async function holdPackages(session: Session, packages: readonly string[]): Promise<boolean> {

@@ -1,12 +1,12 @@
-import { hostOf } from '../../../engine/observe.ts'
-import { DeployError } from '../../../base/errors.ts'
-import { runScript } from '../../../engine/run-script.ts'
-import { peerUrl } from '../../../inventory/network/urls.ts'
-import { memberAccess } from '../../../observe/etcdctl-shell.ts'
-import { memberOfNode } from '../../../observe/members.ts'
-import type { ObservedState } from '../../../observe/state.ts'
-import type { Session } from '../../../session/session.ts'
-import { shellFile } from '../../../base/shell-file.ts'
+import { DeployError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { hostOf } from '#engine/observe.ts'
+import { runScript } from '#engine/run-script.ts'
+import { peerUrl } from '#inventory/network/urls.ts'
+import { memberAccess } from '#observe/etcdctl-shell.ts'
+import { memberOfNode } from '#observe/members.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { Session } from '#session/session.ts'
 
 /**
  * The only member of a cluster may serve its clients with TLS and have an http URL for peers. Replaces that in etcd's

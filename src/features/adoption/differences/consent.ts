@@ -1,7 +1,7 @@
-import { refusedError } from '../../../base/errors.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import { confirmedOr } from '../../../session/confirm.ts'
-import type { Session } from '../../../session/session.ts'
+import { refusedError } from '#base/errors.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { confirmedOr } from '#session/confirm.ts'
+import type { Session } from '#session/session.ts'
 import { differenceLines } from './difference-lines.ts'
 import { accessOption, newCa, type Difference } from './differences.ts'
 

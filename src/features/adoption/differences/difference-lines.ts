@@ -1,6 +1,6 @@
-import { noColors } from '../../../ui/colors.ts'
-import { table } from '../../../ui/table.ts'
-import { wrap } from '../../../ui/text.ts'
+import { noColors } from '#ui/colors.ts'
+import { table } from '#ui/table.ts'
+import { wrap } from '#ui/text.ts'
 import { accessOption, ignoredNow, type Difference } from './differences.ts'
 
 type Shown = Omit<Difference, 'access'> & { access?: string | boolean }

@@ -1,13 +1,13 @@
-import { placeIn } from '../../../etcd/reported-url.ts'
-import { defaultOf, flagIn } from '../../../etcd/settings/flag-defaults.ts'
-import { socketsIn } from '../../../inventory/network/listening.ts'
-import { durationMs } from '../../../etcd/settings/units.ts'
-import { placeText } from '../../../inventory/network/urls.ts'
-import { demandsCertificate, type Port } from '../../../found/admission.ts'
-import { clientCommonNames } from '../../../found/config-file.ts'
-import type { FoundSettings } from '../../../found/settings.ts'
+import { placeIn } from '#etcd/reported-url.ts'
+import { defaultOf, flagIn } from '#etcd/settings/flag-defaults.ts'
+import { durationMs } from '#etcd/settings/units.ts'
+import { demandsCertificate, type Port } from '#found/admission.ts'
+import { clientCommonNames } from '#found/config-file.ts'
+import type { FoundSettings } from '#found/settings.ts'
+import { socketsIn } from '#inventory/network/listening.ts'
+import { placeText } from '#inventory/network/urls.ts'
+import type { Certificate } from '#pki/certificate.ts'
 import { isNetworkFilter } from '../inventory/service-of.ts'
-import type { Certificate } from '../../../pki/certificate.ts'
 
 /** A member as it runs now, or as it will run after the conversion. */
 export interface Running {

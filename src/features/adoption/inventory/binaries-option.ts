@@ -1,8 +1,9 @@
 import { stat } from 'node:fs/promises'
 import { dirname, isAbsolute, relative, resolve } from 'node:path'
-import { usageError } from '../../../base/errors.ts'
-import { examineInventory } from '../../../inventory/resolve.ts'
-import type { Raw } from '../../../editing/answers.ts'
+
+import { usageError } from '#base/errors.ts'
+import type { Raw } from '#editing/answers.ts'
+import { examineInventory } from '#inventory/resolve.ts'
 
 /** Converts the value of `--binaries` to the key `binaries` of the inventory `file`. */
 export async function binariesOf(text: string | undefined, file: string): Promise<unknown> {

@@ -1,8 +1,9 @@
 import { basename, resolve } from 'node:path/posix'
-import { defaultOf, flagIn } from '../../../etcd/settings/flag-defaults.ts'
-import type { Flag } from '../../../etcd/settings/flags.ts'
-import { hiddenBy } from '../../../deployed/service/sandbox.ts'
-import type { FoundEtcd } from '../../../found/etcd.ts'
+
+import { hiddenBy } from '#deployed/service/sandbox.ts'
+import { defaultOf, flagIn } from '#etcd/settings/flag-defaults.ts'
+import type { Flag } from '#etcd/settings/flags.ts'
+import type { FoundEtcd } from '#found/etcd.ts'
 import { flagEffect } from '../differences/effects.ts'
 
 interface Future {

@@ -1,6 +1,6 @@
-import { placeIn } from '../../../etcd/reported-url.ts'
-import { isLoopback, isWildcard } from '../../../inventory/network/urls.ts'
-import { isAddress } from '../../../inventory/network/address.ts'
+import { placeIn } from '#etcd/reported-url.ts'
+import { isAddress } from '#inventory/network/address.ts'
+import { isLoopback, isWildcard } from '#inventory/network/urls.ts'
 import type { SurveyedMember } from '../survey/survey.ts'
 
 /**

@@ -1,5 +1,5 @@
-import { accountProblem, dropInProblem } from '../../../inventory/names.ts'
-import type { FoundEtcd } from '../../../found/etcd.ts'
+import type { FoundEtcd } from '#found/etcd.ts'
+import { accountProblem, dropInProblem } from '#inventory/names.ts'
 
 export interface ServiceOf {
   name: string

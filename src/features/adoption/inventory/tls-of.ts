@@ -1,8 +1,8 @@
-import { placeIn } from '../../../etcd/reported-url.ts'
-import { isLoopback } from '../../../inventory/network/urls.ts'
-import { canonicalAddress, isAddress, sanProblem } from '../../../inventory/network/address.ts'
-import { demandsCertificate, leafOf, revocationsOf } from '../../../found/admission.ts'
-import type { Raw } from '../../../editing/answers.ts'
+import type { Raw } from '#editing/answers.ts'
+import { placeIn } from '#etcd/reported-url.ts'
+import { demandsCertificate, leafOf, revocationsOf } from '#found/admission.ts'
+import { canonicalAddress, isAddress, sanProblem } from '#inventory/network/address.ts'
+import { isLoopback } from '#inventory/network/urls.ts'
 import type { SurveyedMember } from '../survey/survey.ts'
 
 /** The `tls` of the inventory: who may connect now, and what later certificates must have to serve the same clients. */

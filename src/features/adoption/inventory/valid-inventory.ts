@@ -1,7 +1,7 @@
-import type { InventoryProblem } from '../../../inventory/mistakes/describe.ts'
-import { examineInventory } from '../../../inventory/resolve.ts'
-import type { Examined } from '../../../inventory/resolve.ts'
-import type { Raw } from '../../../editing/answers.ts'
+import type { Raw } from '#editing/answers.ts'
+import type { InventoryProblem } from '#inventory/mistakes/describe.ts'
+import { examineInventory } from '#inventory/resolve.ts'
+import type { Examined } from '#inventory/resolve.ts'
 
 /** Stands for a release that etcd-deploy does not support. The conversion is refused for it. */
 export const oldestRelease = '3.3.27'

@@ -1,8 +1,8 @@
-import { starterText } from '../../../etcd/found-member.ts'
-import type { NodeName } from '../../../inventory/model.ts'
-import type { FoundEtcd } from '../../../found/etcd.ts'
-import type { Obstacle } from './obstacles.ts'
+import { starterText } from '#etcd/found-member.ts'
+import type { FoundEtcd } from '#found/etcd.ts'
+import type { NodeName } from '#inventory/model.ts'
 import type { Survey } from '../survey/survey.ts'
+import type { Obstacle } from './obstacles.ts'
 import { tlsObstacles } from './tls-obstacles.ts'
 
 type Fix = Omit<Obstacle, 'member'>

@@ -1,11 +1,11 @@
-import { suggest } from '../../../base/suggest.ts'
-import { hostObstacles } from './host-obstacles.ts'
-import { socketsIn } from '../../../inventory/network/listening.ts'
-import { atLeast } from '../../../etcd/releases/versions.ts'
-import { caKeyOf, clientCertificates } from '../../../found/access.ts'
-import { logsInByCertificate } from '../../../found/admission.ts'
-import type { FoundEtcd } from '../../../found/etcd.ts'
+import { suggest } from '#base/suggest.ts'
+import { atLeast } from '#etcd/releases/versions.ts'
+import { caKeyOf, clientCertificates } from '#found/access.ts'
+import { logsInByCertificate } from '#found/admission.ts'
+import type { FoundEtcd } from '#found/etcd.ts'
+import { socketsIn } from '#inventory/network/listening.ts'
 import { versionOf, type Survey, type SurveyedMember } from '../survey/survey.ts'
+import { hostObstacles } from './host-obstacles.ts'
 
 /** A fact that a conversion cannot cope with, and how to change it. */
 export interface Obstacle {

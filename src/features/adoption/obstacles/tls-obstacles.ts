@@ -1,5 +1,5 @@
-import { issuerOf, trustedAt } from '../../../found/admission.ts'
-import { certificateAt, fileOf, type FoundEtcd } from '../../../found/etcd.ts'
+import { issuerOf, trustedAt } from '#found/admission.ts'
+import { certificateAt, fileOf, type FoundEtcd } from '#found/etcd.ts'
 import type { Obstacle } from './obstacles.ts'
 
 type Fix = Omit<Obstacle, 'member'>

@@ -1,17 +1,18 @@
 import { dirname } from 'node:path/posix'
-import { suggest, suggestAsIs } from '../../../base/suggest.ts'
-import { flagIn } from '../../../etcd/settings/flag-defaults.ts'
-import { readValue } from '../../../etcd/settings/setting-values.ts'
-import { hiddenBy } from '../../../deployed/service/sandbox.ts'
-import { peerUrl } from '../../../inventory/network/urls.ts'
-import { atLeast, sameSeries } from '../../../etcd/releases/versions.ts'
-import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
-import type { Cluster, Node } from '../../../inventory/model.ts'
-import { issuerOf, leafOf, revokedAt } from '../../../found/admission.ts'
+
+import { suggest, suggestAsIs } from '#base/suggest.ts'
+import { hiddenBy } from '#deployed/service/sandbox.ts'
+import { atLeast, sameSeries } from '#etcd/releases/versions.ts'
+import { flagIn } from '#etcd/settings/flag-defaults.ts'
+import { readValue } from '#etcd/settings/setting-values.ts'
+import { issuerOf, leafOf, revokedAt } from '#found/admission.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { peerUrl } from '#inventory/network/urls.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { advertised, flagEffect } from '../differences/effects.ts'
-import type { Obstacle } from './obstacles.ts'
 import type { ReadMember } from '../differences/running.ts'
 import { versionOf } from '../survey/survey.ts'
+import type { Obstacle } from './obstacles.ts'
 
 type Unkept = Omit<Obstacle, 'member'>
 

@@ -1,7 +1,7 @@
-import { refusedError } from '../../../base/errors.ts'
-import { canonicalSerial } from '../../../pki/certificate.ts'
-import { confirmedOr } from '../../../session/confirm.ts'
-import type { AskPerson } from '../../../ui/ask.ts'
+import { refusedError } from '#base/errors.ts'
+import { canonicalSerial } from '#pki/certificate.ts'
+import { confirmedOr } from '#session/confirm.ts'
+import type { AskPerson } from '#ui/ask.ts'
 import type { Adopted } from '../adopted.ts'
 import { accessOption } from '../differences/differences.ts'
 

@@ -1,9 +1,9 @@
-import { shellFile } from '../../../base/shell-file.ts'
-import { hostOf } from '../../../engine/observe.ts'
-import { refusedError, type DeployError } from '../../../base/errors.ts'
-import { runScript } from '../../../engine/run-script.ts'
-import type { NodeName } from '../../../inventory/model.ts'
-import type { Session } from '../../../session/session.ts'
+import { refusedError, type DeployError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { hostOf } from '#engine/observe.ts'
+import { runScript } from '#engine/run-script.ts'
+import type { NodeName } from '#inventory/model.ts'
+import type { Session } from '#session/session.ts'
 import type { Adopted } from '../adopted.ts'
 
 /** A later run of the previous tool may have installed another release, which would then open the data. */

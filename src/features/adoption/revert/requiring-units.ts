@@ -1,10 +1,10 @@
-import { hostOf } from '../../../engine/observe.ts'
-import { DeployError, refusedError } from '../../../base/errors.ts'
-import { plainWord } from '../../../base/plain-word.ts'
-import { unitName } from '../../../etcd/found-member.ts'
-import { runScript } from '../../../engine/run-script.ts'
-import type { NodeName } from '../../../inventory/model.ts'
-import type { Session } from '../../../session/session.ts'
+import { DeployError, refusedError } from '#base/errors.ts'
+import { plainWord } from '#base/plain-word.ts'
+import { hostOf } from '#engine/observe.ts'
+import { runScript } from '#engine/run-script.ts'
+import { unitName } from '#etcd/found-member.ts'
+import type { NodeName } from '#inventory/model.ts'
+import type { Session } from '#session/session.ts'
 
 /** `adopt --revert` stops and deletes our unit, so any unit that requires it would stop and could not start again. */
 export async function requiringUnits(session: Session, names: Iterable<NodeName>): Promise<DeployError[]> {

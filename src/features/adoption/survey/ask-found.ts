@@ -1,11 +1,11 @@
-import { hostOf } from '../../../engine/observe.ts'
-import { DeployError } from '../../../base/errors.ts'
-import { runScript } from '../../../engine/run-script.ts'
-import { atLeast } from '../../../etcd/releases/versions.ts'
-import type { Connection } from '../../../host/host.ts'
-import { asMember } from '../../../found/as-member.ts'
-import type { FoundEtcd } from '../../../found/etcd.ts'
-import { shellFile } from '../../../base/shell-file.ts'
+import { DeployError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { hostOf } from '#engine/observe.ts'
+import { runScript } from '#engine/run-script.ts'
+import { atLeast } from '#etcd/releases/versions.ts'
+import { asMember } from '#found/as-member.ts'
+import type { FoundEtcd } from '#found/etcd.ts'
+import type { Connection } from '#host/host.ts'
 
 /** The lines of ask-found.sh, by their first word. */
 export type Answers = ReadonlyMap<string, string>

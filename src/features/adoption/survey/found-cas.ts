@@ -1,11 +1,11 @@
-import type { NodeName } from '../../../inventory/model.ts'
-import { caKeyOf } from '../../../found/access.ts'
-import { issuerOf, peerIssuerOf } from '../../../found/admission.ts'
-import type { FoundEtcd } from '../../../found/etcd.ts'
-import type { KeyPair } from '../../../pki/ca.ts'
-import { isSameCa, type Certificate } from '../../../pki/certificate.ts'
-import type { Authority } from '../../../pki/state.ts'
-import type { Secret } from '../../../base/secret.ts'
+import type { Secret } from '#base/secret.ts'
+import { caKeyOf } from '#found/access.ts'
+import { issuerOf, peerIssuerOf } from '#found/admission.ts'
+import type { FoundEtcd } from '#found/etcd.ts'
+import type { NodeName } from '#inventory/model.ts'
+import type { KeyPair } from '#pki/ca.ts'
+import { isSameCa, type Certificate } from '#pki/certificate.ts'
+import type { Authority } from '#pki/state.ts'
 
 export interface FoundCa extends Pick<Authority, 'kinds'> {
   certificate: Certificate

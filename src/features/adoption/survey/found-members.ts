@@ -1,11 +1,11 @@
-import { peerUrl } from '../../../inventory/network/urls.ts'
-import type { Cluster, Node, NodeName } from '../../../inventory/model.ts'
-import type { FoundEtcd } from '../../../found/etcd.ts'
-import { memberOfNode } from '../../../observe/members.ts'
-import { reached, type ObservedState } from '../../../observe/state.ts'
+import type { FoundEtcd } from '#found/etcd.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
+import { peerUrl } from '#inventory/network/urls.ts'
+import { memberOfNode } from '#observe/members.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
+import type { ReadMember } from '../differences/running.ts'
 import { obstaclesTo, type Obstacle } from '../obstacles/obstacles.ts'
 import { asksForUser } from './root-certificate.ts'
-import type { ReadMember } from '../differences/running.ts'
 import type { SurveyedMember } from './survey.ts'
 
 type Etcds = ReadonlyMap<NodeName, FoundEtcd>

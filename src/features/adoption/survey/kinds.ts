@@ -1,6 +1,6 @@
-import { refusedError } from '../../../base/errors.ts'
-import { suggestAsIs } from '../../../base/suggest.ts'
-import type { FoundEtcd } from '../../../found/etcd.ts'
+import { refusedError } from '#base/errors.ts'
+import { suggestAsIs } from '#base/suggest.ts'
+import type { FoundEtcd } from '#found/etcd.ts'
 
 interface Kind {
   name: string

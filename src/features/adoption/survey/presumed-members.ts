@@ -1,7 +1,7 @@
-import type { MemberEntry, MemberList } from '../../../etcd/etcdctl-output.ts'
-import { isPlainUrl } from '../../../etcd/reported-url.ts'
-import type { FoundEtcd } from '../../../found/etcd.ts'
-import { plainWord } from '../../../base/plain-word.ts'
+import { plainWord } from '#base/plain-word.ts'
+import type { MemberEntry, MemberList } from '#etcd/etcdctl-output.ts'
+import { isPlainUrl } from '#etcd/reported-url.ts'
+import type { FoundEtcd } from '#found/etcd.ts'
 
 /**
  * Infers the member list from the settings and logs of the running processes, because no member reports it without

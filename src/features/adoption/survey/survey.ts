@@ -1,22 +1,22 @@
-import { DeployError, usageError } from '../../../base/errors.ts'
+import { DeployError, usageError } from '#base/errors.ts'
 import {
   parseEndpointStatus,
   parseMemberList,
   type EndpointStatus,
   type MemberEntry,
   type MemberList,
-} from '../../../etcd/etcdctl-output.ts'
-import { placeIn } from '../../../etcd/reported-url.ts'
-import { isLoopback, isWildcard } from '../../../inventory/network/urls.ts'
-import { canonicalAddress } from '../../../inventory/network/address.ts'
-import type { FoundEtcd } from '../../../found/etcd.ts'
-import { closeAll } from '../../../session/connect.ts'
+} from '#etcd/etcdctl-output.ts'
+import { placeIn } from '#etcd/reported-url.ts'
+import { readAuth, type FoundAuth } from '#features/auth/api.ts'
+import type { FoundEtcd } from '#found/etcd.ts'
+import { canonicalAddress } from '#inventory/network/address.ts'
+import { isLoopback, isWildcard } from '#inventory/network/urls.ts'
+import { loginIn, type ObservedLogin } from '#observe/parse/login.ts'
+import { closeAll } from '#session/connect.ts'
+import { foundAccess } from './ask-found.ts'
 import { checkKind } from './kinds.ts'
 import { initialMembers, isSameCluster, presumedMembers } from './presumed-members.ts'
 import { reachHosts, type Askable, type Reached, type Reaching } from './reach-hosts.ts'
-import { loginIn, type ObservedLogin } from '../../../observe/parse/login.ts'
-import { readAuth, type FoundAuth } from '../../auth/api.ts'
-import { foundAccess } from './ask-found.ts'
 
 /** A running cluster that etcd-deploy has not set up, as its hosts and its own member list show it. */
 export interface Survey {

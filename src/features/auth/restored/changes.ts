@@ -1,4 +1,4 @@
-import type { AuthStore, Permission } from '../../../etcd/snapshot/auth-store.ts'
+import type { AuthStore, Permission } from '#etcd/snapshot/auth-store.ts'
 import { unread } from './hashes.ts'
 
 /** Describes what `to` has instead of `from`. Empty if every client may do the same with both. */

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
 
-import { Secret } from '../../../base/secret.ts'
-import type { AuthStore, StoredUser } from '../../../etcd/snapshot/auth-store.ts'
-import { root } from '../../../inventory/auth-names.ts'
-import type { Auth } from '../../../inventory/model.ts'
+import { Secret } from '#base/secret.ts'
+import type { AuthStore, StoredUser } from '#etcd/snapshot/auth-store.ts'
+import { root } from '#inventory/auth-names.ts'
+import type { Auth } from '#inventory/model.ts'
 import { usersWithRoot, type Passwords } from '../users/passwords.ts'
 import { permissionsOf } from '../users/permissions.ts'
 import { changeLines } from './changes.ts'

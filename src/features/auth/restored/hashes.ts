@@ -1,5 +1,5 @@
-import type { Secret } from '../../../base/secret.ts'
-import type { AuthStore } from '../../../etcd/snapshot/auth-store.ts'
+import type { Secret } from '#base/secret.ts'
+import type { AuthStore } from '#etcd/snapshot/auth-store.ts'
 import type { FoundAuth } from '../users/read.ts'
 
 /** Stands for a hash that etcd's API does not show. It is no Latin-1, so no database has it. */

@@ -1,5 +1,5 @@
-import type { StatusSection } from '../../../session/status-section.ts'
-import { countText } from '../../../ui/units.ts'
+import type { StatusSection } from '#session/status-section.ts'
+import { countText } from '#ui/units.ts'
 import { driftOf, type AuthDrift } from './drift.ts'
 import type { AuthReading } from './read.ts'
 import { driftLines } from './text.ts'

@@ -1,6 +1,6 @@
-import type { Colors } from '../../../ui/colors.ts'
-import { markedLine } from '../../../ui/marked-line.ts'
-import { cleanLine } from '../../../ui/text.ts'
+import type { Colors } from '#ui/colors.ts'
+import { markedLine } from '#ui/marked-line.ts'
+import { cleanLine } from '#ui/text.ts'
 import type { AuthDrift } from './drift.ts'
 
 export function driftLines({ differences, notChecked }: AuthDrift, colors: Colors): string[] {

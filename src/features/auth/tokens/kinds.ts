@@ -1,4 +1,4 @@
-import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
 
 /** The running members that sign their tokens (JWT), and those with etcd's simple tokens. */
 export function tokenKinds(observed: ObservedState): { signed: string[]; simple: string[] } {

@@ -1,8 +1,8 @@
-import { DeployError, exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
-import { confirmRestarts, notConfirmed } from '../../../session/confirm.ts'
-import type { ChangeOptions } from '../../../session/options.ts'
-import { refuseEarly } from '../../../session/stages/preflight-run.ts'
-import { withSession } from '../../../session/session.ts'
+import { DeployError, exitCode, usageError, type ExitCode } from '#base/errors.ts'
+import { confirmRestarts, notConfirmed } from '#session/confirm.ts'
+import type { ChangeOptions } from '#session/options.ts'
+import { withSession } from '#session/session.ts'
+import { refuseEarly } from '#session/stages/preflight-run.ts'
 import { openMembers, restartWithKey } from '../members.ts'
 import { managesTokens } from './token-key.ts'
 

@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto'
 
-import { shellFile } from '../../../base/shell-file.ts'
-import { suggest } from '../../../base/suggest.ts'
-import { bytesContent } from '../../../desired/file.ts'
-import type { Change } from '../../../engine/playbook.ts'
-import { scriptFailure } from '../../../engine/script-failure.ts'
-import { layoutOf } from '../../../deployed/layout.ts'
-import type { Script } from '../../../host/host.ts'
-import type { Cluster, Node } from '../../../inventory/model.ts'
-import { memberAccess } from '../../../observe/etcdctl-shell.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { suggest } from '#base/suggest.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { bytesContent } from '#desired/file.ts'
+import type { Change } from '#engine/playbook.ts'
+import { scriptFailure } from '#engine/script-failure.ts'
+import type { Script } from '#host/host.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { memberAccess } from '#observe/etcdctl-shell.ts'
 import type { Difference, PasswordChange } from './differences.ts'
 
 /**

@@ -1,5 +1,5 @@
-import { authNameProblem, root } from '../../../inventory/auth-names.ts'
-import type { RoleOptions, UserOptions } from '../../../inventory/define.ts'
+import { authNameProblem, root } from '#inventory/auth-names.ts'
+import type { RoleOptions, UserOptions } from '#inventory/define.ts'
 import { isText, keysOf, merged, permissionText, type Permission } from './permissions.ts'
 import type { FoundAuth } from './read.ts'
 

@@ -1,6 +1,6 @@
-import type { Permission } from '../../../etcd/snapshot/auth-store.ts'
-import { accesses } from '../../../inventory/auth-names.ts'
-import type { Keys, RoleOptions } from '../../../inventory/define.ts'
+import type { Permission } from '#etcd/snapshot/auth-store.ts'
+import { accesses } from '#inventory/auth-names.ts'
+import type { Keys, RoleOptions } from '#inventory/define.ts'
 
 export type { Permission }
 

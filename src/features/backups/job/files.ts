@@ -1,7 +1,7 @@
-import type { FeatureFile, FeatureFiles } from '../../../deployed/feature-files.ts'
+import type { FeatureFile, FeatureFiles } from '#deployed/feature-files.ts'
+import { backlogJob, backlogService, backlogTimer, journalJob, journalService, journalTimer } from './journal-texts.ts'
 import { enabledBy, jobLayoutOf } from './layout.ts'
 import { backupJob, backupService, backupSettings, backupTimer, restoreTest, testService, testTimer } from './texts.ts'
-import { backlogJob, backlogService, backlogTimer, journalJob, journalService, journalTimer } from './journal-texts.ts'
 
 /** The files of the jobs that save and test backups, and of the job that saves the journal. */
 export const jobFiles: FeatureFiles = {

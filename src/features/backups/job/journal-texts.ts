@@ -1,6 +1,6 @@
-import { shellFile } from '../../../base/shell-file.ts'
-import { managedHeader } from '../../../deployed/service/unit.ts'
-import type { Cluster, HostCluster, Node } from '../../../inventory/model.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { managedHeader } from '#deployed/service/unit.ts'
+import type { Cluster, HostCluster, Node } from '#inventory/model.ts'
 import { jobLayoutOf } from './layout.ts'
 import { sandboxForCopies, serviceText, timerText } from './texts.ts'
 

@@ -1,4 +1,4 @@
-import type { Cluster } from '../../../inventory/model.ts'
+import type { Cluster } from '#inventory/model.ts'
 
 /** The paths of the jobs that save and test backups on a host. */
 export interface JobLayout {

@@ -1,8 +1,8 @@
 import type { Command } from '@commander-js/extra-typings'
 
-import type { ExitCode } from '../../../base/errors.ts'
-import { helped, skipHashCheck, withHostOptions } from '../../../session/command-options.ts'
-import { declareCommand, declareParent } from '../../../session/declare-command.ts'
+import type { ExitCode } from '#base/errors.ts'
+import { helped, skipHashCheck, withHostOptions } from '#session/command-options.ts'
+import { declareCommand, declareParent } from '#session/declare-command.ts'
 
 export function addSnapshot(root: Command, end: (code: ExitCode) => void): void {
   const snapshot = declareParent(root, 'snapshot', {

@@ -1,12 +1,12 @@
-import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
-import { toExitCode } from '../../../session/print-error.ts'
+import { exitCode, usageError, type ExitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { CommonOptions } from '#session/options.ts'
+import { toExitCode } from '#session/print-error.ts'
+import { withSession } from '#session/session.ts'
+import { takeSnapshot, type SavedSnapshot } from '#snapshots/take.ts'
+import { cleanLine } from '#ui/text.ts'
+import { bytesText } from '#ui/units.ts'
 import { toStdout } from './to-stdout.ts'
-import { takeSnapshot, type SavedSnapshot } from '../../../snapshots/take.ts'
-import { cleanLine } from '../../../ui/text.ts'
-import { bytesText } from '../../../ui/units.ts'
-import type { CommonOptions } from '../../../session/options.ts'
-import { withSession } from '../../../session/session.ts'
 
 /** The output of `snapshot save --json`. */
 export interface SavedSnapshotJson extends Omit<SavedSnapshot, 'revision'> {

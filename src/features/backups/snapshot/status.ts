@@ -1,9 +1,9 @@
-import { exitCode, type ExitCode } from '../../../base/errors.ts'
-import { snapshotStatus, type SnapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
-import { cleanLine } from '../../../ui/text.ts'
-import { bytesText, countText } from '../../../ui/units.ts'
-import { toExitCode } from '../../../session/print-error.ts'
-import { whileReading } from '../../../snapshots/reading.ts'
+import { exitCode, type ExitCode } from '#base/errors.ts'
+import { snapshotStatus, type SnapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
+import { toExitCode } from '#session/print-error.ts'
+import { whileReading } from '#snapshots/reading.ts'
+import { cleanLine } from '#ui/text.ts'
+import { bytesText, countText } from '#ui/units.ts'
 
 export interface SnapshotStatusOptions {
   json?: true

@@ -3,7 +3,8 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { finished } from 'node:stream/promises'
-import { DeployError } from '../../../base/errors.ts'
+
+import { DeployError } from '#base/errors.ts'
 
 /** Lets `save` write a temporary file first, so that the reader of stdout gets a verified snapshot or nothing. */
 export async function toStdout<T>(save: (file: string) => Promise<T>): Promise<T> {

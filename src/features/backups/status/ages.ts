@@ -1,7 +1,7 @@
-import { reachedHosts } from '../../../observe/state.ts'
-import type { BackupJson } from '../../past/api.ts'
+import type { BackupJson } from '#features/past/api.ts'
+import { reachedHosts } from '#observe/state.ts'
+import type { StatusFacts } from '#session/status-section.ts'
 import { jobLayoutOf } from '../job/layout.ts'
-import type { StatusFacts } from '../../../session/status-section.ts'
 
 /** The cluster's newest verified backup, the newest that `copyWith` has copied, and the newest test restore of one. */
 export interface BackupsStatus {

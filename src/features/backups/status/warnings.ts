@@ -1,13 +1,13 @@
-import { warningOf } from '../../../base/errors.ts'
-import { suggest, words } from '../../../base/suggest.ts'
-import { warningOn, type Problem } from '../../../engine/problem.ts'
-import type { Backup } from '../../../inventory/model.ts'
-import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
-import { reachedHosts } from '../../../observe/state.ts'
-import { listingWarnings, newestFirst, type BackupHost, type ListedHost } from '../../past/api.ts'
+import { warningOf } from '#base/errors.ts'
+import { suggest, words } from '#base/suggest.ts'
+import { warningOn, type Problem } from '#engine/problem.ts'
+import { listingWarnings, newestFirst, type BackupHost, type ListedHost } from '#features/past/api.ts'
+import type { Backup } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { reachedHosts } from '#observe/state.ts'
+import type { StatusFacts, StatusWarning } from '#session/status-section.ts'
+import { bytesText } from '#ui/units.ts'
 import { lowSpaceProblems } from '../stored/backup-space.ts'
-import { bytesText } from '../../../ui/units.ts'
-import type { StatusFacts, StatusWarning } from '../../../session/status-section.ts'
 
 /** The problems of the backups on each host, and of the disks that they may share with the data. */
 export function backupWarnings(facts: StatusFacts, backupHosts: readonly BackupHost[]): StatusWarning[] {

@@ -1,9 +1,9 @@
-import { suggest } from '../../../base/suggest.ts'
-import { warningOn, type Problem } from '../../../engine/problem.ts'
-import type { Backup } from '../../../inventory/model.ts'
-import { bytesText } from '../../../ui/units.ts'
-import type { Session } from '../../../session/session.ts'
-import { listingWarnings, readBackupHosts, type ListedHost } from '../../past/api.ts'
+import { suggest } from '#base/suggest.ts'
+import { warningOn, type Problem } from '#engine/problem.ts'
+import { listingWarnings, readBackupHosts, type ListedHost } from '#features/past/api.ts'
+import type { Backup } from '#inventory/model.ts'
+import type { Session } from '#session/session.ts'
+import { bytesText } from '#ui/units.ts'
 
 /** For `plan` and `check`: compares the backups that `keep` asks for with the disk of each host. */
 export async function checkBackupSpace(

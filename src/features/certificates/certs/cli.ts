@@ -1,8 +1,9 @@
 import { Option, type Command } from '@commander-js/extra-typings'
-import type { ExitCode } from '../../../base/errors.ts'
-import { revocationReasons, type RevocationReason } from '../../../pki/revocation/reasons.ts'
-import { acceptNewHostKeys, basic, verbose, withFile } from '../../../session/command-options.ts'
-import { declareCommand, declareParent } from '../../../session/declare-command.ts'
+
+import type { ExitCode } from '#base/errors.ts'
+import { revocationReasons, type RevocationReason } from '#pki/revocation/reasons.ts'
+import { acceptNewHostKeys, basic, verbose, withFile } from '#session/command-options.ts'
+import { declareCommand, declareParent } from '#session/declare-command.ts'
 import { addSignerCommands } from '../signer/cli.ts'
 
 export function addCerts(root: Command, end: (code: ExitCode) => void): void {

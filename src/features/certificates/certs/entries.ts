@@ -1,5 +1,5 @@
-import { kindsOf } from '../../../pki/authorities.ts'
-import type { PkiStore, StoredLeaf } from '../../../pki/store.ts'
+import { kindsOf } from '#pki/authorities.ts'
+import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import { bundleKinds, type CertificateEntry, type ObservedCertificate, type Use } from './entry.ts'
 
 /** Lists the certificates of all CAs, members and clients. With `issued`, it lists replaced certificates too. */

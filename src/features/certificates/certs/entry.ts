@@ -1,5 +1,5 @@
-import type { Certificate } from '../../../pki/certificate.ts'
-import type { LeafKind } from '../../../pki/leaf.ts'
+import type { Certificate } from '#pki/certificate.ts'
+import type { LeafKind } from '#pki/leaf.ts'
 
 export type Use = 'CA' | LeafKind
 

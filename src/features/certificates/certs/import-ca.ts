@@ -1,13 +1,13 @@
-import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
-import { isSameCa, signedBy } from '../../../pki/certificate.ts'
-import { readForeignCa, readForeignCrl, type CaSource } from '../../../pki/foreign/read-ca.ts'
-import { crlTimes } from '../../../pki/revocation/crl-times.ts'
-import { namesLeftOut, refuseUnfitCa } from '../../../desired/ca-limits.ts'
-import { secretOption } from './options.ts'
-import { withLocalSession } from '../../../session/local-session.ts'
-import type { CommonOptions } from '../../../session/options.ts'
+import { exitCode, usageError, type ExitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { namesLeftOut, refuseUnfitCa } from '#desired/ca-limits.ts'
+import { isSameCa, signedBy } from '#pki/certificate.ts'
+import { readForeignCa, readForeignCrl, type CaSource } from '#pki/foreign/read-ca.ts'
+import { crlTimes } from '#pki/revocation/crl-times.ts'
+import { withLocalSession } from '#session/local-session.ts'
+import type { CommonOptions } from '#session/options.ts'
 import { refuseImportBesideSigner } from '../signer/rotation.ts'
+import { secretOption } from './options.ts'
 
 export interface ImportOptions extends CommonOptions {
   cert?: string

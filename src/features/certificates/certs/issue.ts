@@ -1,10 +1,10 @@
 import { resolve } from 'node:path'
 
-import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
-import { subjectProblem } from '../../../inventory/names.ts'
+import { exitCode, usageError, type ExitCode } from '#base/errors.ts'
+import { subjectProblem } from '#inventory/names.ts'
+import { withLocalSession } from '#session/local-session.ts'
+import type { CommonOptions } from '#session/options.ts'
 import { issueClient } from '../issue-client.ts'
-import { withLocalSession } from '../../../session/local-session.ts'
-import type { CommonOptions } from '../../../session/options.ts'
 import { daysOption } from './options.ts'
 
 export interface IssueOptions extends CommonOptions {

@@ -1,6 +1,6 @@
-import type { Certificate } from '../../../pki/certificate.ts'
-import { daysLeft } from '../../../pki/reissue.ts'
-import type { PkiStore } from '../../../pki/store.ts'
+import type { Certificate } from '#pki/certificate.ts'
+import { daysLeft } from '#pki/reissue.ts'
+import type { PkiStore } from '#pki/store.ts'
 import type { CertificateEntry } from './entry.ts'
 import type { ObservedCertificates } from './observe-certificates.ts'
 

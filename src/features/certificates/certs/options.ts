@@ -1,8 +1,9 @@
 import { resolve } from 'node:path'
-import { usageError } from '../../../base/errors.ts'
-import type { Secret } from '../../../base/secret.ts'
-import type { LocalSession } from '../../../session/local-session.ts'
-import { daysOf } from '../../../session/options.ts'
+
+import { usageError } from '#base/errors.ts'
+import type { Secret } from '#base/secret.ts'
+import type { LocalSession } from '#session/local-session.ts'
+import { daysOf } from '#session/options.ts'
 
 export function daysOption(text: string | undefined, flag: string, least: number): number | undefined {
   if (text === undefined) return undefined

@@ -1,13 +1,13 @@
-import { refusedError, usageError } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import { ownClient } from '../../../inventory/rules/all.ts'
-import { nearest } from '../../../base/nearest.ts'
-import { canonicalSerial } from '../../../pki/certificate.ts'
-import type { RevocationReason } from '../../../pki/revocation/reasons.ts'
-import type { IssuedLeaf } from '../../../pki/state.ts'
-import type { CrlTimes, PkiStore } from '../../../pki/store.ts'
-import { memberLeafName, sharedLeafName } from '../../../desired/certificate-names.ts'
+import { refusedError, usageError } from '#base/errors.ts'
+import { nearest } from '#base/nearest.ts'
+import { suggest } from '#base/suggest.ts'
+import { memberLeafName, sharedLeafName } from '#desired/certificate-names.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { ownClient } from '#inventory/rules/all.ts'
+import { canonicalSerial } from '#pki/certificate.ts'
+import type { RevocationReason } from '#pki/revocation/reasons.ts'
+import type { IssuedLeaf } from '#pki/state.ts'
+import type { CrlTimes, PkiStore } from '#pki/store.ts'
 
 /** The effect of a revocation, known before anything is written. */
 export interface RevocationPlan {

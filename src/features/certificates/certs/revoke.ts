@@ -1,22 +1,22 @@
-import { suggest } from '../../../base/suggest.ts'
-import { planRevocation, revoke } from './revoke-in-pki.ts'
-import { DeployError, exitCode, refusedError, type ExitCode } from '../../../base/errors.ts'
-import { crlTimes } from '../../../pki/revocation/crl-times.ts'
-import type { RevocationReason } from '../../../pki/revocation/reasons.ts'
-import { needStore, withLocalSession } from '../../../session/local-session.ts'
-import type { CommonOptions } from '../../../session/options.ts'
-import type { PkiStore, StoredLeaf } from '../../../pki/store.ts'
-import { adminName } from '../../../desired/certificate-requests.ts'
-import { recordedOperation } from '../../../preflight/unfinished.ts'
-import { runStages } from '../../../session/stages/run-stages.ts'
-import { withSession, type Session } from '../../../session/session.ts'
-import { localClientAddress } from '../../../inventory/network/urls.ts'
+import { DeployError, exitCode, refusedError, type ExitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { adminName } from '#desired/certificate-requests.ts'
+import { localClientAddress } from '#inventory/network/urls.ts'
+import { observeHosts } from '#observe/hosts.ts'
+import { reached, reachedHosts } from '#observe/state.ts'
+import { crlTimes } from '#pki/revocation/crl-times.ts'
+import type { RevocationReason } from '#pki/revocation/reasons.ts'
+import type { PkiStore, StoredLeaf } from '#pki/store.ts'
+import { recordedOperation } from '#preflight/unfinished.ts'
+import { needStore, withLocalSession } from '#session/local-session.ts'
+import { certificatesBeside } from '#session/operation/beside.ts'
+import type { CommonOptions } from '#session/options.ts'
+import { withSession, type Session } from '#session/session.ts'
+import type { ClusterChange } from '#session/stages/cluster-change.ts'
+import { refuseEarly } from '#session/stages/preflight-run.ts'
+import { runStages } from '#session/stages/run-stages.ts'
 import { proveRefused } from '../verify-refused.ts'
-import { observeHosts } from '../../../observe/hosts.ts'
-import { reached, reachedHosts } from '../../../observe/state.ts'
-import type { ClusterChange } from '../../../session/stages/cluster-change.ts'
-import { certificatesBeside } from '../../../session/operation/beside.ts'
-import { refuseEarly } from '../../../session/stages/preflight-run.ts'
+import { planRevocation, revoke } from './revoke-in-pki.ts'
 
 export interface RevokeOptions extends CommonOptions {
   reason: RevocationReason
@@ -40,7 +40,7 @@ export async function certsRevoke(target: string, options: RevokeOptions): Promi
       if (store.issued.some(({ serial, requested }) => requested !== undefined && plan.serials.includes(serial)))
         report('only the members of this cluster learn of the revocation: for other services, revoke it at your CA too')
     }
-    if (store.formed === undefined) {
+    if (store.records.formed === undefined) {
       const stored = async ({ sharing }: Session): Promise<ExitCode> => {
         await sharing?.changing(() => inPki(printNote))
         return exitCode.done

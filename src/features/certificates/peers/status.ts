@@ -1,10 +1,10 @@
-import type { ErrorFacts } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
-import { peerPortOf } from '../../../desired/peer-port.ts'
-import { reachedHosts } from '../../../observe/state.ts'
-import type { PkiStore } from '../../../pki/store.ts'
-import { openPeerPort } from '../../../preflight/certificates/peer-port.ts'
-import type { StatusFacts, StatusSection } from '../../../session/status-section.ts'
+import type { ErrorFacts } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { peerPortOf } from '#desired/peer-port.ts'
+import { reachedHosts } from '#observe/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { openPeerPort } from '#preflight/certificates/peer-port.ts'
+import type { StatusFacts, StatusSection } from '#session/status-section.ts'
 
 /** Warns if clients can get around their roles at the peer port. */
 export const peerPortSection: StatusSection<object, PkiStore | undefined> = {

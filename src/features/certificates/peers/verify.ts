@@ -1,8 +1,8 @@
-import { DeployError } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
-import { memberLeafName } from '../../../desired/certificate-names.ts'
-import { adminName } from '../../../desired/certificate-requests.ts'
-import type { Session } from '../../../session/session.ts'
+import { DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { memberLeafName } from '#desired/certificate-names.ts'
+import { adminName } from '#desired/certificate-requests.ts'
+import type { Session } from '#session/session.ts'
 import { proveRefused } from '../verify-refused.ts'
 
 /** Verifies with TLS handshakes that the peer port of each member rejects the certificate of a client. */

@@ -1,8 +1,8 @@
-import { nextWave } from '../../../engine/plan.ts'
-import type { Stage, Step } from '../../../engine/playbook.ts'
-import type { PkiStore } from '../../../pki/store.ts'
-import type { ObservedState } from '../../../observe/state.ts'
-import type { CaTarget, DesiredState } from '../../../desired/state.ts'
+import type { CaTarget, DesiredState } from '#desired/state.ts'
+import { nextWave } from '#engine/plan.ts'
+import type { Stage, Step } from '#engine/playbook.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { PkiStore } from '#pki/store.ts'
 
 export function caTargetOf(store: PkiStore, from: number): CaTarget {
   if (store.next !== undefined) return store.generation === from ? 'trust both' : 'issue from the new'

@@ -1,8 +1,8 @@
-import { task } from '../../../engine/task.ts'
-import type { NextCa } from '../../../pki/next-ca.ts'
-import type { PkiStore } from '../../../pki/store.ts'
-import type { ClusterChange } from '../../../session/stages/cluster-change.ts'
-import type { CaTarget } from '../../../desired/state.ts'
+import type { CaTarget } from '#desired/state.ts'
+import { task } from '#engine/task.ts'
+import type { NextCa } from '#pki/next-ca.ts'
+import type { PkiStore } from '#pki/store.ts'
+import type { ClusterChange } from '#session/stages/cluster-change.ts'
 import { caTargetOf } from './ca-stages.ts'
 
 interface CaRotation {

@@ -1,10 +1,10 @@
 import { InvalidArgumentError, Option, type Command } from '@commander-js/extra-typings'
 
-import type { ExitCode } from '../../../base/errors.ts'
-import type { LeafKind } from '../../../pki/leaf.ts'
-import { changing, useBackup, withFile } from '../../../session/command-options.ts'
-import { declareCommand } from '../../../session/declare-command.ts'
-import { daysOf } from '../../../session/options.ts'
+import type { ExitCode } from '#base/errors.ts'
+import type { LeafKind } from '#pki/leaf.ts'
+import { changing, useBackup, withFile } from '#session/command-options.ts'
+import { declareCommand } from '#session/declare-command.ts'
+import { daysOf } from '#session/options.ts'
 import type { RotateOptions } from './command.ts'
 
 export const withoutMachines =

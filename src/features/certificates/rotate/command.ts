@@ -1,10 +1,10 @@
-import { usageError, type ExitCode } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
-import type { OperationOptions } from '../../../session/operation/run.ts'
-import type { LeafKind } from '../../../pki/leaf.ts'
-import { withSession, type Session } from '../../../session/session.ts'
+import { usageError, type ExitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { LeafKind } from '#pki/leaf.ts'
+import type { AfterRunOptions } from '#session/after-run.ts'
+import type { OperationOptions } from '#session/operation/run.ts'
+import { withSession, type Session } from '#session/session.ts'
 import { rotationName } from './operation-name.ts'
-import type { AfterRunOptions } from '../../../session/after-run.ts'
 
 export interface RotateOptions extends OperationOptions, AfterRunOptions {
   only?: LeafKind[]

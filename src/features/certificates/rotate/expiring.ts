@@ -1,13 +1,13 @@
-import { hostsClockMs } from '../../../desired/issue-times.ts'
-import { memberLeafName } from '../../../desired/certificate-names.ts'
-import { adminName, leafRequests } from '../../../desired/certificate-requests.ts'
-import { isExpiring, isListExpiring, type Renewal } from '../../../desired/renewal.ts'
-import { isClientRevoked } from '../../../desired/revoked-clients.ts'
-import { layoutOf } from '../../../deployed/layout.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import { readCertificates, type Certificate } from '../../../pki/certificate.ts'
-import type { PkiStore } from '../../../pki/store.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { memberLeafName } from '#desired/certificate-names.ts'
+import { adminName, leafRequests } from '#desired/certificate-requests.ts'
+import { hostsClockMs } from '#desired/issue-times.ts'
+import { isExpiring, isListExpiring, type Renewal } from '#desired/renewal.ts'
+import { isClientRevoked } from '#desired/revoked-clients.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { readCertificates, type Certificate } from '#pki/certificate.ts'
+import type { PkiStore } from '#pki/store.ts'
 
 /** The renewal of `maintain`. */
 export const inLastThird: Renewal = { kinds: new Set(['server', 'peer', 'client']), lastThird: true }

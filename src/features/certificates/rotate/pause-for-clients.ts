@@ -1,8 +1,8 @@
-import { usableClients } from '../../../desired/revoked-clients.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import type { CommonOptions } from '../../../session/options.ts'
-import type { Session } from '../../../session/session.ts'
-import { afterRun } from '../../../session/after-run.ts'
+import { usableClients } from '#desired/revoked-clients.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { afterRun } from '#session/after-run.ts'
+import type { CommonOptions } from '#session/options.ts'
+import type { Session } from '#session/session.ts'
 
 interface Pause {
   /** The generation of the old CA. */

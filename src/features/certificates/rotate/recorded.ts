@@ -1,4 +1,4 @@
-import type { RecordedOperation } from '../../../session/operation/recorded.ts'
+import type { RecordedOperation } from '#session/operation/recorded.ts'
 import { rotating } from './change.ts'
 
 export const recordedRotation = {

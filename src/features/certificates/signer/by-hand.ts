@@ -1,7 +1,7 @@
-import { usageError } from '../../../base/errors.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import type { PendingRequest } from '../../../pki/signer/pending.ts'
-import type { PkiStore } from '../../../pki/store.ts'
+import { usageError } from '#base/errors.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { PendingRequest } from '#pki/signer/pending.ts'
+import type { PkiStore } from '#pki/store.ts'
 
 export function refuseUnlessByHand({ pki: { signer }, name }: Cluster): void {
   if (signer === undefined)

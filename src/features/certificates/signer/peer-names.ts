@@ -1,7 +1,7 @@
-import { withPeerName } from '../../../desired/peer-port.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import type { ObservedState } from '../../../observe/state.ts'
-import type { PkiStore } from '../../../pki/store.ts'
+import { withPeerName } from '#desired/peer-port.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { allSignedBy } from './wanted.ts'
 
 /**

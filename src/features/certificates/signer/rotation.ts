@@ -1,18 +1,18 @@
-import { usageError } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
-import { refuseForbidden } from '../../../desired/ca-limits.ts'
-import { peerPortOf } from '../../../desired/peer-port.ts'
-import { refusal, type Problem } from '../../../engine/problem.ts'
-import { task } from '../../../engine/task.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import type { ObservedState } from '../../../observe/state.ts'
-import { hasPeerCa } from '../../../pki/authorities.ts'
-import { isSignerOf } from '../../../pki/signer/issuing-ca.ts'
-import type { PkiStore } from '../../../pki/store.ts'
-import { sharedCaProblems } from '../../../preflight/certificates/signer.ts'
-import type { Session } from '../../../session/session.ts'
-import { adminName } from '../../../desired/certificate-requests.ts'
-import { sharedLeafName } from '../../../desired/certificate-names.ts'
+import { usageError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { refuseForbidden } from '#desired/ca-limits.ts'
+import { sharedLeafName } from '#desired/certificate-names.ts'
+import { adminName } from '#desired/certificate-requests.ts'
+import { peerPortOf } from '#desired/peer-port.ts'
+import { refusal, type Problem } from '#engine/problem.ts'
+import { task } from '#engine/task.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ObservedState } from '#observe/state.ts'
+import { hasPeerCa } from '#pki/authorities.ts'
+import { isSignerOf } from '#pki/signer/issuing-ca.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { sharedCaProblems } from '#preflight/certificates/signer.ts'
+import type { Session } from '#session/session.ts'
 import { forRotation } from './wanted.ts'
 
 export function refuseImportBesideSigner({ pki }: Cluster): void {
@@ -58,7 +58,7 @@ export async function signAhead({ cluster, emit }: Session, store: PkiStore, obs
 export function endOfLeftSigner(store: PkiStore, generation: number): Date | undefined {
   const ca = store.signerCa(generation)
   if (ca === undefined || isSignerOf(store.signing.signer, ca.certificate)) return undefined
-  const members = store.formed?.members?.map(({ name }) => name) ?? []
+  const members = store.records.formed?.members?.map(({ name }) => name) ?? []
   return [...members, sharedLeafName, adminName]
     .flatMap((name) => (ca.kinds ?? []).flatMap((kind) => store.leaf(name, kind, generation)?.certificate ?? []))
     .map(({ notAfter }) => notAfter)

@@ -1,15 +1,8 @@
 import { Option, type Command } from '@commander-js/extra-typings'
 
-import type { ExitCode } from '../../../base/errors.ts'
-import {
-  abort,
-  allowDowntime,
-  noSnapshot,
-  useBackup,
-  withFile,
-  withHostOptions,
-} from '../../../session/command-options.ts'
-import { declareCommand, declareParent } from '../../../session/declare-command.ts'
+import type { ExitCode } from '#base/errors.ts'
+import { abort, allowDowntime, noSnapshot, useBackup, withFile, withHostOptions } from '#session/command-options.ts'
+import { declareCommand, declareParent } from '#session/declare-command.ts'
 import { withoutMachines } from '../rotate/cli.ts'
 
 export function addTls(root: Command, end: (code: ExitCode) => void): void {

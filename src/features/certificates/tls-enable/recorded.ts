@@ -1,15 +1,10 @@
-import type { OperationRecord } from '../../../engine/operation.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import { envValues } from '#etcd/settings/env-file.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ObservedState, ReachedHost } from '#observe/state.ts'
+import { finishLine, progressOnHosts, type Progress, type RecordedOperation } from '#session/operation/recorded.ts'
 import { isHttps, enablingTls } from './tls-stages.ts'
-import { envValues } from '../../../etcd/settings/env-file.ts'
-import { layoutOf } from '../../../deployed/layout.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import type { ObservedState, ReachedHost } from '../../../observe/state.ts'
-import {
-  finishLine,
-  progressOnHosts,
-  type Progress,
-  type RecordedOperation,
-} from '../../../session/operation/recorded.ts'
 
 export const recordedTlsEnable = {
   stages: async () => {

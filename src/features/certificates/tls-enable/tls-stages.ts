@@ -1,10 +1,10 @@
-import type { Stage, Step } from '../../../engine/playbook.ts'
-import { placeIn } from '../../../etcd/reported-url.ts'
-import { isLoopback } from '../../../inventory/network/urls.ts'
-import type { Cluster, Tls } from '../../../inventory/model.ts'
-import { reachedHosts, type ReachedHost, type ObservedState } from '../../../observe/state.ts'
-import type { DesiredState } from '../../../desired/state.ts'
-import type { ClusterChange } from '../../../session/stages/cluster-change.ts'
+import type { DesiredState } from '#desired/state.ts'
+import type { Stage, Step } from '#engine/playbook.ts'
+import { placeIn } from '#etcd/reported-url.ts'
+import type { Cluster, Tls } from '#inventory/model.ts'
+import { isLoopback } from '#inventory/network/urls.ts'
+import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
+import type { ClusterChange } from '#session/stages/cluster-change.ts'
 
 /** The goal of one stage while TLS is being enabled. */
 export type TlsTarget = 'both for clients' | 'TLS between members' | 'TLS alone'

@@ -1,15 +1,23 @@
-import { suggest } from '../../../base/suggest.ts'
-import { applyWave } from '../../../session/stages/apply.ts'
-import type { Emit } from '../../../engine/events.ts'
-import { hostOf } from '../../../engine/observe.ts'
-import { refuse } from '../../../engine/refuse.ts'
-import { combineErrors, DeployError, exitCode } from '../../../base/errors.ts'
-import { runScript } from '../../../engine/run-script.ts'
-import type { Delivery } from '../../../inventory/model.ts'
-import { newestOf } from '../../../pki/client-files.ts'
-import type { PkiStore } from '../../../pki/store.ts'
-import type { CommonOptions } from '../../../session/options.ts'
-import { contextOf, type Session } from '../../../session/session.ts'
+import { combineErrors, DeployError, exitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Emit } from '#engine/events.ts'
+import { hostOf } from '#engine/observe.ts'
+import { refuse } from '#engine/refuse.ts'
+import { runScript } from '#engine/run-script.ts'
+import type { Delivery } from '#inventory/model.ts'
+import { newestOf } from '#pki/client-files.ts'
+import type { PkiStore } from '#pki/store.ts'
+import {
+  excusedMachines,
+  type AfterRun,
+  type AfterRunOptions,
+  type AfterRunResult,
+  type FailsOn,
+} from '#session/after-run.ts'
+import { machineContext } from '#session/machines.ts'
+import type { CommonOptions } from '#session/options.ts'
+import { contextOf, type Session } from '#session/session.ts'
+import { applyWave } from '#session/stages/apply.ts'
 import {
   compareDeliveries,
   deliveryWaves,
@@ -19,14 +27,6 @@ import {
   type DeliveryPlan,
 } from './compare.ts'
 import { readDeliveries, withMachines } from './read.ts'
-import { machineContext } from '../../../session/machines.ts'
-import {
-  excusedMachines,
-  type AfterRun,
-  type AfterRunOptions,
-  type AfterRunResult,
-  type FailsOn,
-} from '../../../session/after-run.ts'
 
 /** Delivers the certificates of clients with `deliver` to their machines. */
 export const deliveries: AfterRun = { check: refuseUndeliverable, plan: planDeliveries, apply: deliverCertificates }

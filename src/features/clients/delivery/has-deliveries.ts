@@ -1,4 +1,4 @@
-import type { Cluster } from '../../../inventory/model.ts'
+import type { Cluster } from '#inventory/model.ts'
 
 /** The code for deliveries is loaded only if this returns true. */
 export function hasDeliveries({ deliveries, tls }: Cluster): boolean {

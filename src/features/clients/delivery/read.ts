@@ -1,13 +1,13 @@
-import { observe } from '../../../engine/observe.ts'
-import type { HostReading } from '../../../engine/playbook.ts'
-import { DeployError } from '../../../base/errors.ts'
-import type { Connection } from '../../../host/host.ts'
-import type { Delivery } from '../../../inventory/model.ts'
-import { commandTimeout } from '../../../inventory/timeouts.ts'
-import { readCertificates, type Certificate } from '../../../pki/certificate.ts'
-import { shellFile } from '../../../base/shell-file.ts'
-import { closeAll } from '../../../session/connect.ts'
-import type { MachineContext } from '../../../session/machines.ts'
+import { DeployError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { observe } from '#engine/observe.ts'
+import type { HostReading } from '#engine/playbook.ts'
+import type { Connection } from '#host/host.ts'
+import type { Delivery } from '#inventory/model.ts'
+import { commandTimeout } from '#inventory/timeouts.ts'
+import { readCertificates, type Certificate } from '#pki/certificate.ts'
+import { closeAll } from '#session/connect.ts'
+import type { MachineContext } from '#session/machines.ts'
 
 /** The files of one client on one machine. */
 export interface ObservedDelivery {

@@ -1,4 +1,4 @@
-import { quoteIfNeeded } from '../../../base/quote.ts'
+import { quoteIfNeeded } from '#base/quote.ts'
 
 /** The client URLs of the cluster and the paths of the files that a client needs. */
 export interface ClientAccess {

@@ -1,24 +1,24 @@
 import { join, resolve } from 'node:path'
 
-import { exitCode, usageError, DeployError, type ExitCode } from '../../../base/errors.ts'
-import { suggest, suggestAsIs } from '../../../base/suggest.ts'
-import { clientUrls } from '../../../inventory/network/urls.ts'
-import { atLeast } from '../../../etcd/releases/versions.ts'
-import { nodeEntry } from '../../../inventory/source/node-entry.ts'
-import { needStore, withLocalSession, type LocalSession } from '../../../session/local-session.ts'
+import { exitCode, usageError, DeployError, type ExitCode } from '#base/errors.ts'
+import { suggest, suggestAsIs } from '#base/suggest.ts'
+import { adminName } from '#desired/certificate-requests.ts'
+import { prometheusName, refuseReserved } from '#desired/client-certificate.ts'
+import { isClientRevoked, usableClients } from '#desired/revoked-clients.ts'
+import { atLeast } from '#etcd/releases/versions.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { clientUrls } from '#inventory/network/urls.ts'
+import { nodeEntry } from '#inventory/source/node-entry.ts'
+import { newestOf } from '#pki/client-files.ts'
+import { leafPath } from '#pki/files.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { needStore, withLocalSession, type LocalSession } from '#session/local-session.ts'
+import type { CommonOptions } from '#session/options.ts'
 import { clientSettings, type ClientAccess, type Program } from './client-settings.ts'
-import { accessOf, clientOfUser, loginFor, loginNotes } from './login.ts'
 import { dnsRecords } from './dns-records.ts'
 import { checksClientPort, haproxyConfig, listenPlace, listenWarnings } from './haproxy.ts'
+import { accessOf, clientOfUser, loginFor, loginNotes } from './login.ts'
 import { commonServerNames, sniOf } from './server-names.ts'
-import type { CommonOptions } from '../../../session/options.ts'
-import { prometheusName, refuseReserved } from '../../../desired/client-certificate.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import { leafPath } from '../../../pki/files.ts'
-import type { PkiStore } from '../../../pki/store.ts'
-import { adminName } from '../../../desired/certificate-requests.ts'
-import { isClientRevoked, usableClients } from '../../../desired/revoked-clients.ts'
-import { newestOf } from '../../../pki/client-files.ts'
 
 export interface EndpointsOptions extends CommonOptions {
   for?: Program
@@ -91,7 +91,7 @@ function settingsFor(session: LocalSession, program: Program, access: ClientAcce
 
 /** Warns of members that `pki/` records but an old inventory lacks, because the output lacks their URLs. */
 function warnOfMissing({ cluster, store, printNote }: LocalSession): void {
-  const missing = (store?.formed?.members ?? []).filter(
+  const missing = (store?.records.formed?.members ?? []).filter(
     (member) => !cluster.nodes.some(({ name, peer }) => name === member.name || peer.address === member.peer.address),
   )
   for (const member of missing)

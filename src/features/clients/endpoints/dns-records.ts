@@ -1,9 +1,9 @@
 import { isIPv6 } from 'node:net'
 
-import { usageError } from '../../../base/errors.ts'
-import { addressProblem, canonicalAddress, isAddress } from '../../../inventory/network/address.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import type { PkiStore } from '../../../pki/store.ts'
+import { usageError } from '#base/errors.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { addressProblem, canonicalAddress, isAddress } from '#inventory/network/address.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { covers, serverNames, toAddNames } from './server-names.ts'
 
 /** Returns the zone file lines by which `etcdctl --discovery-srv DOMAIN` finds the members. `given` is `--domain`. */

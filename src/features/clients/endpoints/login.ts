@@ -1,9 +1,9 @@
-import { usageError } from '../../../base/errors.ts'
-import { adminName } from '../../../desired/certificate-requests.ts'
-import { usableClients } from '../../../desired/revoked-clients.ts'
-import { newestOf } from '../../../pki/client-files.ts'
-import type { LocalSession } from '../../../session/local-session.ts'
-import { clientLogin, type ClientLogin } from '../../auth/api.ts'
+import { usageError } from '#base/errors.ts'
+import { adminName } from '#desired/certificate-requests.ts'
+import { usableClients } from '#desired/revoked-clients.ts'
+import { clientLogin, type ClientLogin } from '#features/auth/api.ts'
+import { newestOf } from '#pki/client-files.ts'
+import type { LocalSession } from '#session/local-session.ts'
 import { passwordPlaceholder, type ClientAccess, type Program } from './client-settings.ts'
 
 interface Wishes {

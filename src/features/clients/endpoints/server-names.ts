@@ -1,8 +1,8 @@
-import { suggest } from '../../../base/suggest.ts'
-import { memberLeafName } from '../../../desired/certificate-names.ts'
-import { isAddress } from '../../../inventory/network/address.ts'
-import type { Cluster, Node } from '../../../inventory/model.ts'
-import type { PkiStore } from '../../../pki/store.ts'
+import { suggest } from '#base/suggest.ts'
+import { memberLeafName } from '#desired/certificate-names.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { isAddress } from '#inventory/network/address.ts'
+import type { PkiStore } from '#pki/store.ts'
 
 /**
  * Returns the names and addresses that the server certificate of a member contains. They come from `pki/`, because

@@ -1,9 +1,9 @@
-import { suggest } from '../../../base/suggest.ts'
-import { followsLifetime } from '../../../observe/follows-lifetime.ts'
-import type { StatusSection } from '../../../session/status-section.ts'
-import type { Colors } from '../../../ui/colors.ts'
-import { markedLine } from '../../../ui/marked-line.ts'
-import { expiryText } from '../../../ui/units.ts'
+import { suggest } from '#base/suggest.ts'
+import { followsLifetime } from '#observe/follows-lifetime.ts'
+import type { StatusSection } from '#session/status-section.ts'
+import type { Colors } from '#ui/colors.ts'
+import { markedLine } from '#ui/marked-line.ts'
+import { expiryText } from '#ui/units.ts'
 import { hasDeliveries } from '../delivery/has-deliveries.ts'
 
 export interface DeliveryStatus {

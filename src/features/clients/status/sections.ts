@@ -1,4 +1,4 @@
-import type { StatusSection } from '../../../session/status-section.ts'
+import type { StatusSection } from '#session/status-section.ts'
 import { clientCertificatesSection } from './client-certificates.ts'
 import { deliveriesSection } from './deliveries.ts'
 

@@ -1,39 +1,39 @@
-import { exitCode, refusedError, usageError, type ExitCode } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
-import type { OperationRecord } from '../../../engine/operation.ts'
-import type { Problem } from '../../../engine/problem.ts'
-import { refuse } from '../../../engine/refuse.ts'
-import { applyStages } from '../../../session/stages/apply.ts'
-import { refuseUnwritable } from '../../../pki/writable.ts'
-import { checkDeletedData } from '../../../preflight/data/deleted.ts'
-import { downProvider } from './provider.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import { wrongHostProblems } from '../../../observe/identity.ts'
-import { vacantHostProblem, vacantHosts } from '../../../observe/vacant-hosts.ts'
-import { memberList, nameOf } from '../../../observe/members.ts'
-import { checkHostIsOurs } from '../../../preflight/data/foreign.ts'
-import { observeHosts } from '../../../observe/hosts.ts'
-import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import { setAsideAt } from '../../../observe/data/archived-data.ts'
+import { exitCode, refusedError, usageError, type ExitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { isObservedStopped, mayStillBeMember, membersByCertificate } from '#desired/recorded-members.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import type { Problem } from '#engine/problem.ts'
+import { refuse } from '#engine/refuse.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { dataFolders } from '#inventory/paths/data-folders.ts'
+import { setAsideAt } from '#observe/data/archived-data.ts'
+import { highestRevision } from '#observe/data/highest-revision.ts'
+import { warnOfV2Keys, v2KeysOf, v2Sentence } from '#observe/data/v2-keys.ts'
+import { observeHosts } from '#observe/hosts.ts'
+import { wrongHostProblems } from '#observe/identity.ts'
+import { memberList, nameOf } from '#observe/members.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { vacantHostProblem, vacantHosts } from '#observe/vacant-hosts.ts'
+import { isSamePlace } from '#pki/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { refuseUnwritable } from '#pki/writable.ts'
+import { checkDeletedData } from '#preflight/data/deleted.ts'
+import { checkHostIsOurs } from '#preflight/data/foreign.ts'
+import { endedCluster, endedWarning } from '#preflight/members/ended.ts'
 import {
   fateAlone,
   memberText,
   unlistedAdvice,
   unlistedMembers,
   type UnlistedMember,
-} from '../../../preflight/members/unlisted.ts'
-import { confirmedOr, notConfirmed } from '../../../session/confirm.ts'
-import type { ChangeOptions } from '../../../session/options.ts'
-import { withSession, type Session } from '../../../session/session.ts'
-import type { PkiStore } from '../../../pki/store.ts'
-import { isSamePlace } from '../../../pki/state.ts'
-import { endedCluster, endedWarning } from '../../../preflight/members/ended.ts'
-import { isObservedStopped, mayStillBeMember, membersByCertificate } from '../../../desired/recorded-members.ts'
-import { observeEnded } from '../../../session/forget-ended.ts'
-import { warnOfV2Keys, v2KeysOf, v2Sentence } from '../../../observe/data/v2-keys.ts'
+} from '#preflight/members/unlisted.ts'
+import { confirmedOr, notConfirmed } from '#session/confirm.ts'
+import { observeEnded } from '#session/forget-ended.ts'
+import type { ChangeOptions } from '#session/options.ts'
+import { withSession, type Session } from '#session/session.ts'
+import { applyStages } from '#session/stages/apply.ts'
 import { lacksBinaries } from './lacks-binaries.ts'
-import { dataFolders } from '../../../inventory/paths/data-folders.ts'
-import { highestRevision } from '../../../observe/data/highest-revision.ts'
+import { downProvider } from './provider.ts'
 
 export interface DownOptions extends ChangeOptions {
   purge?: true
@@ -48,8 +48,8 @@ export function down(options: DownOptions): Promise<ExitCode> {
     const recorded = await session.state.record.read()
     // The last step records the end of the cluster in `pki/`. Fail now if it cannot be read or written.
     const store = await session.state.openPki()
-    const clusterId = store?.formed?.clusterId
-    if (store?.formed !== undefined) refuseUnwritable(store.folder, 'the end of the cluster')
+    const clusterId = store?.records.formed?.clusterId
+    if (store?.records.formed !== undefined) refuseUnwritable(store.folder, 'the end of the cluster')
     if (recorded !== undefined) session.state.record.refuseUnwritable('the end of the unfinished operation')
     const without = new Set(options.without?.split(',').map((name) => name.trim()))
     refuseReachable(session, without)
@@ -164,18 +164,20 @@ export async function closeCluster(
   const { cluster } = session
   const store = await session.state.openPki()
   if (store === undefined) return
-  await store.rememberEtcdRevision(highestRevision(before))
+  await store.records.rememberEtcdRevision(highestRevision(before))
   const endsPresent = !areOfEnded(before, store)
   const recorded =
-    store.formed === undefined || !endsPresent ? [] : (store.formed.members ?? membersByCertificate(cluster, store))
+    store.records.formed === undefined || !endsPresent
+      ? []
+      : (store.records.formed.members ?? membersByCertificate(cluster, store))
   const members = recorded.filter((member) => mayStillBeMember(cluster, member, before))
-  const unseen = [...members, ...store.ended].filter((member) => !isObservedStopped(cluster, observed, member))
+  const unseen = [...members, ...store.records.ended].filter((member) => !isObservedStopped(cluster, observed, member))
   const states = await observeEnded(session, unseen)
   const running = unseen.filter((member) => states.get(member) !== 'stopped')
   const isRunning = (member: (typeof running)[number]): boolean => running.some((each) => isSamePlace(each, member))
-  if (endsPresent) await store.close(new Date(), members.filter(isRunning))
-  await store.forgetEnded((member) => !isRunning(member))
-  for (const { message, next } of store.ended.map((member) => endedWarning(cluster, member, 'may still run')))
+  if (endsPresent) await store.records.close(new Date(), members.filter(isRunning))
+  await store.records.forgetEnded((member) => !isRunning(member))
+  for (const { message, next } of store.records.ended.map((member) => endedWarning(cluster, member, 'may still run')))
     session.emit({ type: 'warning', message, next })
 }
 

@@ -1,10 +1,10 @@
-import type { Problem } from '../../../engine/problem.ts'
-import { applyStages } from '../../../session/stages/apply.ts'
-import { setAsideAt } from '../../../observe/data/archived-data.ts'
-import type { ObservedState } from '../../../observe/state.ts'
-import { checkClusterId } from '../../../preflight/data/other-cluster.ts'
+import type { Problem } from '#engine/problem.ts'
+import { setAsideAt } from '#observe/data/archived-data.ts'
+import type { ObservedState } from '#observe/state.ts'
+import { checkClusterId } from '#preflight/data/other-cluster.ts'
+import type { Session } from '#session/session.ts'
+import { applyStages } from '#session/stages/apply.ts'
 import { downProvider } from './provider.ts'
-import type { Session } from '../../../session/session.ts'
 
 interface Ending {
   moreProblems?: ((observed: ObservedState) => Problem[]) | undefined

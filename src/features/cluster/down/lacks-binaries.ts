@@ -1,9 +1,9 @@
-import { suggest } from '../../../base/suggest.ts'
-import { bringBinaries } from '../../../desired/fetch-binaries.ts'
-import { DeployError } from '../../../base/errors.ts'
-import { layoutOf } from '../../../deployed/layout.ts'
-import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import type { Session } from '../../../session/session.ts'
+import { DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { bringBinaries } from '#desired/fetch-binaries.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { Session } from '#session/session.ts'
 import { hasOwnBinaries } from './steps.ts'
 
 /**

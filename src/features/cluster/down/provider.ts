@@ -1,11 +1,11 @@
-import { suggest } from '../../../base/suggest.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import { hostsProvider, type HostsProvider } from '../../../session/stages/hosts-provider.ts'
-import { hostProbe } from '../../../observe/probe/host.ts'
-import { checkHostIsOurs } from '../../../preflight/data/foreign.ts'
-import { mayBeLost } from '../../../preflight/lost-host.ts'
-import { reachedHosts } from '../../../observe/state.ts'
-import { unreachableProblems } from '../../../preflight/unreachable.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { hostProbe } from '#observe/probe/host.ts'
+import { reachedHosts } from '#observe/state.ts'
+import { checkHostIsOurs } from '#preflight/data/foreign.ts'
+import { mayBeLost } from '#preflight/lost-host.ts'
+import { unreachableProblems } from '#preflight/unreachable.ts'
+import { hostsProvider, type HostsProvider } from '#session/stages/hosts-provider.ts'
 
 interface Removal {
   /** Nodes whose hosts may stay unreachable. */

@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { createFile } from '../../../base/durable-files.ts'
+
+import { createFile } from '#base/durable-files.ts'
 
 /**
  * The file through which editors find the types of an inventory. It was already correct (`there`), has been written

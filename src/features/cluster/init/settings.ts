@@ -1,5 +1,5 @@
-import { flags, hasFlag } from '../../../etcd/settings/flags.ts'
-import type { Settings } from '../../../etcd/settings/settings.ts'
+import { flags, hasFlag } from '#etcd/settings/flags.ts'
+import type { Settings } from '#etcd/settings/settings.ts'
 
 /**
  * Turns on compaction and corruption checks, because by default etcd keeps all history and never compares the data of

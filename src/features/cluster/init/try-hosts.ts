@@ -1,13 +1,13 @@
-import type { ObservedHost } from '../../../observe/state.ts'
-import type { RunEvent } from '../../../engine/events.ts'
-import { DeployError } from '../../../base/errors.ts'
-import type { Connection } from '../../../host/host.ts'
-import type { Cluster, Node, RevealSecret } from '../../../inventory/model.ts'
-import { observeHosts } from '../../../observe/hosts.ts'
-import { systemProblems } from '../../../preflight/system.ts'
-import type { AskPerson } from '../../../ui/ask.ts'
-import { closeAll, connectToAll } from '../../../session/connect.ts'
-import type { CommonOptions } from '../../../session/options.ts'
+import { DeployError } from '#base/errors.ts'
+import type { RunEvent } from '#engine/events.ts'
+import type { Connection } from '#host/host.ts'
+import type { Cluster, Node, RevealSecret } from '#inventory/model.ts'
+import { observeHosts } from '#observe/hosts.ts'
+import type { ObservedHost } from '#observe/state.ts'
+import { systemProblems } from '#preflight/system.ts'
+import { closeAll, connectToAll } from '#session/connect.ts'
+import type { CommonOptions } from '#session/options.ts'
+import type { AskPerson } from '#ui/ask.ts'
 
 export interface TriedHost {
   host: string

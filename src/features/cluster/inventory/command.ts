@@ -1,11 +1,11 @@
-import { exitCode, type ExitCode } from '../../../base/errors.ts'
-import { explain } from '../../../inventory/explain/cluster.ts'
-import { openInventory } from '../../../inventory/load.ts'
-import type { CommonOptions } from '../../../session/options.ts'
-import { toExitCode } from '../../../session/print-error.ts'
-import { colorsOf } from '../../../ui/colors.ts'
+import { exitCode, type ExitCode } from '#base/errors.ts'
+import { explain } from '#inventory/explain/cluster.ts'
+import { openInventory } from '#inventory/load.ts'
+import type { CommonOptions } from '#session/options.ts'
+import { toExitCode } from '#session/print-error.ts'
+import { colorsOf } from '#ui/colors.ts'
+import { remarkLine } from '#ui/text.ts'
 import { inventoryJson, inventoryText } from './text.ts'
-import { remarkLine } from '../../../ui/text.ts'
 
 /** Prints the effective inventory, without connecting to hosts or reading secrets. */
 export function inventory(options: CommonOptions): Promise<ExitCode> {

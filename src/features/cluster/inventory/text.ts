@@ -1,7 +1,7 @@
-import type { Colors } from '../../../ui/colors.ts'
-import { table, type Cell } from '../../../ui/table.ts'
-import { cleanLine } from '../../../ui/text.ts'
-import { countText, durationText } from '../../../ui/units.ts'
+import type { Colors } from '#ui/colors.ts'
+import { table, type Cell } from '#ui/table.ts'
+import { cleanLine } from '#ui/text.ts'
+import { countText, durationText } from '#ui/units.ts'
 
 interface Explained {
   path: readonly string[]

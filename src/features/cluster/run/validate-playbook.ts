@@ -1,4 +1,4 @@
-import { nearest } from '../../../base/nearest.ts'
+import { nearest } from '#base/nearest.ts'
 
 /** Lists the problems of an exported playbook, each with its path, such as `stages[0].steps[1].next: …`. */
 export function playbookProblems(exported: unknown): string[] {

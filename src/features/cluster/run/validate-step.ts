@@ -1,6 +1,6 @@
-import { DeployErrors, usageError, DeployError } from '../../../base/errors.ts'
-import { nextWave } from '../../../engine/plan.ts'
-import type { EtcdChange, EtcdStep, EtcdStage } from '../../../desired/state.ts'
+import { DeployErrors, usageError, DeployError } from '#base/errors.ts'
+import type { EtcdChange, EtcdStep, EtcdStage } from '#desired/state.ts'
+import { nextWave } from '#engine/plan.ts'
 
 export function checkedStage(stage: EtcdStage): EtcdStage {
   const steps = stage.steps.map(checkedStep)

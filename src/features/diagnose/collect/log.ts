@@ -1,5 +1,5 @@
-import { shellFile } from '../../../base/shell-file.ts'
-import { readLog } from '../../exec/api.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { readLog } from '#features/exec/api.ts'
 import { eventSchema, type Gap, type HostRecord, type LogEvent } from '../recording.ts'
 import { eventsInLine, rareMessages } from './log-lines.ts'
 import { withoutNames } from './prefix.ts'

@@ -1,6 +1,6 @@
-import { metricLines, parseMetrics, type Histogram } from '../../../etcd/metrics.ts'
-import { fetchMetricsText } from '../../../observe/fetch-metrics.ts'
-import type { MemberLine } from '../../../session/kv/open.ts'
+import { metricLines, parseMetrics, type Histogram } from '#etcd/metrics.ts'
+import { fetchMetricsText } from '#observe/fetch-metrics.ts'
+import type { MemberLine } from '#session/kv/open.ts'
 import { sum } from '../numbers.ts'
 import { figureNames, metricsSchema, type Figure, type Metrics } from '../recording.ts'
 

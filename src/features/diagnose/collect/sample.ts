@@ -1,5 +1,5 @@
-import { plainWord } from '../../../base/plain-word.ts'
-import { shellFile } from '../../../base/shell-file.ts'
+import { plainWord } from '#base/plain-word.ts'
+import { shellFile } from '#base/shell-file.ts'
 import { highest, ranked, ratio, sum } from '../numbers.ts'
 import { sampleSchema, type HostRecord, type Sample } from '../recording.ts'
 import { socketsIn, trafficBetween } from './sockets.ts'

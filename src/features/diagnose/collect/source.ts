@@ -1,9 +1,9 @@
 import { StringDecoder } from 'node:string_decoder'
 
-import { DeployError } from '../../../base/errors.ts'
-import { runScript } from '../../../engine/run-script.ts'
-import type { Host, Script } from '../../../host/host.ts'
-import type { Node } from '../../../inventory/model.ts'
+import { DeployError } from '#base/errors.ts'
+import { runScript } from '#engine/run-script.ts'
+import type { Host, Script } from '#host/host.ts'
+import type { Node } from '#inventory/model.ts'
 
 /** A connected host, and where its member is found. */
 export interface Source {

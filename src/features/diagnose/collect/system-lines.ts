@@ -1,7 +1,7 @@
 import * as z from 'zod'
 
-import { plainWord } from '../../../base/plain-word.ts'
-import { parseJson } from '../../../observe/parse/values.ts'
+import { plainWord } from '#base/plain-word.ts'
+import { parseJson } from '#observe/parse/values.ts'
 import type { EventKind, LogEvent } from '../recording.ts'
 
 /** The IDs from systemd's catalog stay the same, unlike the texts. */

@@ -1,5 +1,5 @@
-import type { Histogram } from '../../../etcd/metrics.ts'
-import { between, countOf, limitsMs, p99Ms } from '../../../observe/disk/latency.ts'
+import type { Histogram } from '#etcd/metrics.ts'
+import { between, countOf, limitsMs, p99Ms } from '#observe/disk/latency.ts'
 import type { Facts } from '../facts.ts'
 import { highest, ratio } from '../numbers.ts'
 import type { HostRecord } from '../recording.ts'

@@ -1,4 +1,4 @@
-import { bytesText } from '../../../ui/units.ts'
+import { bytesText } from '#ui/units.ts'
 import type { Facts } from '../facts.ts'
 import type { Metrics } from '../recording.ts'
 

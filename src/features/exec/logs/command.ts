@@ -1,6 +1,6 @@
-import { usageError } from '../../../base/errors.ts'
-import { shellFile } from '../../../base/shell-file.ts'
-import { withHostOutput, type HostOutputOptions } from '../../../session/host-output-session.ts'
+import { usageError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { withHostOutput, type HostOutputOptions } from '#session/host-output-session.ts'
 import { runOnHosts } from '../run-on-hosts.ts'
 
 export interface LogsOptions extends HostOutputOptions {

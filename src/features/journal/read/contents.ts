@@ -1,7 +1,7 @@
 import { constants, createGunzip } from 'node:zlib'
 
-import type { KeyEvent } from '../../../etcd/kv/model.ts'
-import type { TimeMark } from '../../../etcd/moment.ts'
+import type { KeyEvent } from '#etcd/kv/model.ts'
+import type { TimeMark } from '#etcd/moment.ts'
 import { BrokenSegment } from './segment.ts'
 
 /**

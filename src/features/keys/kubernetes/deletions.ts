@@ -1,4 +1,4 @@
-import type { KeyEvent } from '../../../etcd/kv/model.ts'
+import type { KeyEvent } from '#etcd/kv/model.ts'
 import { storedObject } from './stored.ts'
 
 /** A change of the key of a namespace. */

@@ -1,9 +1,9 @@
 // The keys of Kubernetes are ROOT/[GROUP/]RESOURCE/[NAMESPACE/]NAME. All texts here are Latin-1, which keeps every
 // byte.
-import { words } from '../../../base/suggest.ts'
-import type { KvClient } from '../../../etcd/kv/client.ts'
-import { prefixRange, type KeyRange } from '../../../etcd/kv/model.ts'
-import type { Keys } from '../../past/api.ts'
+import { words } from '#base/suggest.ts'
+import type { KvClient } from '#etcd/kv/client.ts'
+import { prefixRange, type KeyRange } from '#etcd/kv/model.ts'
+import type { Keys } from '#features/past/api.ts'
 import { keyText } from '../key-text.ts'
 
 /** The default of kube-apiserver's `--etcd-prefix`. A root begins and ends with a slash. */

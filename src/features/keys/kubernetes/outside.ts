@@ -1,8 +1,8 @@
 import pLimit from 'p-limit'
 
-import { suggest } from '../../../base/suggest.ts'
-import type { KvClient } from '../../../etcd/kv/client.ts'
-import { prefixRange } from '../../../etcd/kv/model.ts'
+import { suggest } from '#base/suggest.ts'
+import type { KvClient } from '#etcd/kv/client.ts'
+import { prefixRange } from '#etcd/kv/model.ts'
 import { keyText } from '../key-text.ts'
 import { shown } from './label.ts'
 import { keyAt } from './layout.ts'

@@ -1,6 +1,6 @@
 // Built-in kinds are stored as protobuf, custom resources as JSON. The numbers are those of Kubernetes'
 // generated.proto.
-import { BrokenMessage, Message } from '../../../etcd/kv/protobuf.ts'
+import { BrokenMessage, Message } from '#etcd/kv/protobuf.ts'
 
 export interface Reference {
   kind: string

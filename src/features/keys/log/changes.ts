@@ -1,4 +1,4 @@
-import type { KeyEvent } from '../../../etcd/kv/model.ts'
+import type { KeyEvent } from '#etcd/kv/model.ts'
 import type { ChangeKind } from '../compare.ts'
 
 /** The keys with the same fate in one revision, or in a burst of revisions. */

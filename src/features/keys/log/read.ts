@@ -1,13 +1,13 @@
-import { DeployError, refusedError } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
-import { task } from '../../../engine/task.ts'
-import type { KvClient } from '../../../etcd/kv/client.ts'
-import { failedWith } from '../../../etcd/kv/errors.ts'
-import { allKeys, type KeyEvent } from '../../../etcd/kv/model.ts'
-import { confirmedOr } from '../../../session/confirm.ts'
-import { countText } from '../../../ui/units.ts'
-import { mostRevisionsBehind, type Journal, type Span } from '../../journal/api.ts'
-import type { Search } from '../../past/api.ts'
+import { DeployError, refusedError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { task } from '#engine/task.ts'
+import type { KvClient } from '#etcd/kv/client.ts'
+import { failedWith } from '#etcd/kv/errors.ts'
+import { allKeys, type KeyEvent } from '#etcd/kv/model.ts'
+import { mostRevisionsBehind, type Journal, type Span } from '#features/journal/api.ts'
+import type { Search } from '#features/past/api.ts'
+import { confirmedOr } from '#session/confirm.ts'
+import { countText } from '#ui/units.ts'
 
 /**
  * For each 1,000 revisions that a watch is behind, the member reads all later ones again. So a long history is read

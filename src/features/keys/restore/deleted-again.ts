@@ -1,5 +1,5 @@
-import type { KvClient } from '../../../etcd/kv/client.ts'
-import { eachKey, type Keys } from '../../past/api.ts'
+import type { KvClient } from '#etcd/kv/client.ts'
+import { eachKey, type Keys } from '#features/past/api.ts'
 import type { UndoFile } from './undo-file.ts'
 
 /** Waits, and returns the written keys that are gone. While their number grows, it waits a few more times. */

@@ -1,9 +1,9 @@
 import { resolve } from 'node:path'
 
-import { usageError } from '../../../base/errors.ts'
-import { suggest, suggestAsIs } from '../../../base/suggest.ts'
-import type { CommonOptions } from '../../../session/options.ts'
-import { isFile, type MomentOptions } from '../../past/api.ts'
+import { usageError } from '#base/errors.ts'
+import { suggest, suggestAsIs } from '#base/suggest.ts'
+import { isFile, type MomentOptions } from '#features/past/api.ts'
+import type { CommonOptions } from '#session/options.ts'
 import { selectionOf, targetOf, type Selection, type SelectionOptions, type Target } from '../selection.ts'
 import { UndoFile, type Header } from './undo-file.ts'
 

@@ -1,4 +1,4 @@
-import type { KeySpool } from '../../../etcd/kv/spool.ts'
+import type { KeySpool } from '#etcd/kv/spool.ts'
 import { differences } from '../compare.ts'
 import { leaveOut, type Omissions } from './left-out.ts'
 import type { UndoFile } from './undo-file.ts'

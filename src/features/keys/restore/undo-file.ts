@@ -1,11 +1,12 @@
 import { createReadStream, existsSync, readdirSync } from 'node:fs'
 import { open, rm, stat, writeFile, type FileHandle } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
+
 import { z } from 'zod'
 
-import { createFile, removePath, renamePath, syncPath } from '../../../base/durable-files.ts'
-import { usageError, type DeployError } from '../../../base/errors.ts'
-import { claimPart } from '../../../transfer/part-files.ts'
+import { createFile, removePath, renamePath, syncPath } from '#base/durable-files.ts'
+import { usageError, type DeployError } from '#base/errors.ts'
+import { claimPart } from '#transfer/part-files.ts'
 import { nothingLeftOut, reasons, type Omissions } from './left-out.ts'
 import type { KeyWrite } from './steps.ts'
 

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import type { KvClient } from '../../../etcd/kv/client.ts'
-import { failedWith } from '../../../etcd/kv/errors.ts'
-import type { TxnAnswer } from '../../../etcd/kv/messages.ts'
-import type { Transaction, Write } from '../../../etcd/kv/model.ts'
+import type { KvClient } from '#etcd/kv/client.ts'
+import { failedWith } from '#etcd/kv/errors.ts'
+import type { TxnAnswer } from '#etcd/kv/messages.ts'
+import type { Transaction, Write } from '#etcd/kv/model.ts'
 import { isSame, requestBytes } from './steps.ts'
 import type { Entry, NumberedStep, UndoFile } from './undo-file.ts'
 

@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto'
 import { homedir } from 'node:os'
 import { dirname } from 'node:path'
 
-import { exitCode, refusedError } from '../../../base/errors.ts'
-import { quoteIfNeeded } from '../../../base/quote.ts'
-import type { Cluster } from '../../../inventory/model.ts'
+import { exitCode, refusedError } from '#base/errors.ts'
+import { quoteIfNeeded } from '#base/quote.ts'
+import type { Cluster } from '#inventory/model.ts'
 import { dayS, intervalText, longestRunS } from '../interval.ts'
 
 /** How a schedule starts `maintain`. */

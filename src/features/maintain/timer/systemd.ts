@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 
-import { syncPath } from '../../../base/durable-files.ts'
-import { DeployError } from '../../../base/errors.ts'
-import { ownUser } from '../../../base/own-user.ts'
+import { syncPath } from '#base/durable-files.ts'
+import { DeployError } from '#base/errors.ts'
+import { ownUser } from '#base/own-user.ts'
 import { runProgram } from './programs.ts'
 
 /** The units of one cluster in the systemd of the controller: that of the system for root, else the user's own. */

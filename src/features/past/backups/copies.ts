@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, sep } from 'node:path'
 
-import { DeployError, usageError } from '../../../base/errors.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import { nameProblem } from '../../../inventory/names.ts'
+import { DeployError, usageError } from '#base/errors.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { nameProblem } from '#inventory/names.ts'
 import type { BackupJson } from './backup-model.ts'
-import { backupOf, Fields } from './parse-backups.ts'
 import { newestFirst } from './choose-backup.ts'
+import { backupOf, Fields } from './parse-backups.ts'
 
 /** A local directory with what `copyWith` has copied, or with a copy of the whole directory of the backups. */
 export interface Copies {

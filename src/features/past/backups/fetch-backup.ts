@@ -1,7 +1,7 @@
-import { suggest } from '../../../base/suggest.ts'
-import { hostOf } from '../../../engine/observe.ts'
-import type { Session } from '../../../session/session.ts'
-import { downloadFile } from '../../../transfer/download.ts'
+import { suggest } from '#base/suggest.ts'
+import { hostOf } from '#engine/observe.ts'
+import type { Session } from '#session/session.ts'
+import { downloadFile } from '#transfer/download.ts'
 import type { BackupJson } from './backup-model.ts'
 import { pathOf } from './read-backups.ts'
 

@@ -1,6 +1,6 @@
-import { clientUrls } from '../../../inventory/network/urls.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import { cleanLine } from '../../../ui/text.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { clientUrls } from '#inventory/network/urls.ts'
+import { cleanLine } from '#ui/text.ts'
 import type { BackupDisk, BackupJson, ListedHost, RestoreRequest } from './backup-model.ts'
 
 /** Parses the output of list-backups.sh. A host is not trusted, so each value must match its pattern below. */

@@ -1,5 +1,5 @@
-import { timeText } from '../../../etcd/moment.ts'
-import type { RestorableSpan } from '../../journal/api.ts'
+import { timeText } from '#etcd/moment.ts'
+import type { RestorableSpan } from '#features/journal/api.ts'
 
 /** One line for each span, with times as `--at` takes them. */
 export function spansText(spans: readonly RestorableSpan[]): string[] {

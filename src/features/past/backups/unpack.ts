@@ -5,7 +5,8 @@ import { basename, join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip, createZstdDecompress } from 'node:zlib'
-import { DeployError, usageError } from '../../../base/errors.ts'
+
+import { DeployError, usageError } from '#base/errors.ts'
 
 /** A snapshot that can be read. `remove` deletes it if it was unpacked for this run. */
 export interface Unpacked {

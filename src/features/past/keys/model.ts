@@ -1,7 +1,7 @@
-import { usageError } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
-import type { KeySpool } from '../../../etcd/kv/spool.ts'
-import { momentOf, type Moment } from '../../../etcd/moment.ts'
+import { usageError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { KeySpool } from '#etcd/kv/spool.ts'
+import { momentOf, type Moment } from '#etcd/moment.ts'
 
 export interface MomentOptions {
   at?: string

@@ -1,7 +1,7 @@
-import { Database } from '../../../etcd/snapshot/bbolt.ts'
-import type { ReadBytes } from '../../../etcd/snapshot/bbolt-bytes.ts'
-import { readMeta } from '../../../etcd/snapshot/bbolt-meta.ts'
-import { bucketsOf } from '../../../etcd/snapshot/snapshot-contents.ts'
+import type { ReadBytes } from '#etcd/snapshot/bbolt-bytes.ts'
+import { readMeta } from '#etcd/snapshot/bbolt-meta.ts'
+import { Database } from '#etcd/snapshot/bbolt.ts'
+import { bucketsOf } from '#etcd/snapshot/snapshot-contents.ts'
 
 /** The IDs of a snapshot's members, in hex. A snapshot has no cluster ID, so only they show where it came from. */
 export function memberIdsIn(read: ReadBytes, sizeBytes: number): string[] {

@@ -1,13 +1,14 @@
 import { randomBytes } from 'node:crypto'
 import { closeSync, openSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
+
 import pLimit from 'p-limit'
 
-import { DeployError } from '../../../base/errors.ts'
-import type { KvClient } from '../../../etcd/kv/client.ts'
-import { failedWith } from '../../../etcd/kv/errors.ts'
-import { isInSet, type KeyRange, type KeySet, type KeyValue } from '../../../etcd/kv/model.ts'
-import { KeySpool } from '../../../etcd/kv/spool.ts'
+import { DeployError } from '#base/errors.ts'
+import type { KvClient } from '#etcd/kv/client.ts'
+import { failedWith } from '#etcd/kv/errors.ts'
+import { isInSet, type KeyRange, type KeySet, type KeyValue } from '#etcd/kv/model.ts'
+import { KeySpool } from '#etcd/kv/spool.ts'
 
 export type NewSpool = () => KeySpool
 

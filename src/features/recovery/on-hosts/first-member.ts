@@ -1,15 +1,15 @@
 import { existsSync } from 'node:fs'
 
-import { clusterTokenOn } from '../../../observe/cluster-token.ts'
-import { refusedError, type DeployError } from '../../../base/errors.ts'
-import type { DesiredSnapshot } from '../../../desired/state.ts'
-import { writeRecord } from '../../../engine/intent.ts'
-import { idsOfNewCluster } from '../../../etcd/member-ids.ts'
-import { clientUrls, peerUrl } from '../../../inventory/network/urls.ts'
-import { reached } from '../../../observe/state.ts'
-import { contextOf, type Session } from '../../../session/session.ts'
-import { withLocks } from '../../../session/with-locks.ts'
-import type { RestoredUsers } from '../../auth/api.ts'
+import { refusedError, type DeployError } from '#base/errors.ts'
+import type { DesiredSnapshot } from '#desired/state.ts'
+import { writeRecord } from '#engine/intent.ts'
+import { idsOfNewCluster } from '#etcd/member-ids.ts'
+import type { RestoredUsers } from '#features/auth/api.ts'
+import { clientUrls, peerUrl } from '#inventory/network/urls.ts'
+import { clusterTokenOn } from '#observe/cluster-token.ts'
+import { reached } from '#observe/state.ts'
+import { contextOf, type Session } from '#session/session.ts'
+import { withLocks } from '#session/with-locks.ts'
 import { proveWrites } from '../restore/prove-writes.ts'
 import { restorationOf, startOver, type Restoration } from '../restore/recorded.ts'
 import { usersForFirst } from '../users/settle.ts'
@@ -36,8 +36,12 @@ export async function restoreFirst(forming: Forming): Promise<RestoredUsers | un
   const first = among(forming, [source.host]).cluster.nodes
   const urls = first.map((node) => peerUrl(cluster, node))
   const store = await session.state.openPki()
-  await store?.rememberEtcdRevision((recorded.source?.revision ?? 0) + (recorded.raise ?? 0))
-  await store?.rememberFormed({ clusterId: idsOfNewCluster(urls, token).clusterId, token, formedAt: new Date() })
+  await store?.records.rememberEtcdRevision((recorded.source?.revision ?? 0) + (recorded.raise ?? 0))
+  await store?.records.rememberFormed({
+    clusterId: idsOfNewCluster(urls, token).clusterId,
+    token,
+    formedAt: new Date(),
+  })
   return users
 }
 

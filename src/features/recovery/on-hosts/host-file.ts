@@ -1,11 +1,11 @@
-import { DeployError } from '../../../base/errors.ts'
-import { shellFile } from '../../../base/shell-file.ts'
-import { hostOf } from '../../../engine/observe.ts'
-import { runScript } from '../../../engine/run-script.ts'
-import { scriptFailure } from '../../../engine/script-failure.ts'
-import type { NodeName } from '../../../inventory/model.ts'
-import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
-import type { Session } from '../../../session/session.ts'
+import { DeployError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { hostOf } from '#engine/observe.ts'
+import { runScript } from '#engine/run-script.ts'
+import { scriptFailure } from '#engine/script-failure.ts'
+import type { NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import type { Session } from '#session/session.ts'
 
 /** A snapshot, or the database of a member, on a host. */
 export interface HostFile {

@@ -1,15 +1,15 @@
-import { suggest, words } from '../../../base/suggest.ts'
-import { refusal, type Problem } from '../../../engine/problem.ts'
-import { layoutOf } from '../../../deployed/layout.ts'
-import type { Cluster, NodeName } from '../../../inventory/model.ts'
-import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
-import { hasWholeMember } from '../../../observe/data/member-data.ts'
-import { isHealthy } from '../../../observe/members.ts'
-import { reached, reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import type { PkiStore } from '../../../pki/store.ts'
+import { suggest, words } from '#base/suggest.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { refusal, type Problem } from '#engine/problem.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { hasWholeMember } from '#observe/data/member-data.ts'
+import { isHealthy } from '#observe/members.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { ClusterRecords } from '#pki/cluster-records.ts'
 import type { Restoration } from '../restore/recorded.ts'
 
-type Store = Pick<PkiStore, 'formed'> | undefined
+type Store = { records: Pick<ClusterRecords, 'formed'> } | undefined
 
 /**
  * Whether the first member may have acknowledged writes. `pki/` records the new cluster before that member can start,
@@ -20,7 +20,7 @@ export function mayHaveServed(
   store: Store,
   observed: ObservedState,
 ): boolean {
-  const records = [store?.formed, ...reachedHosts(observed).map(([, { formed }]) => formed)]
+  const records = [store?.records.formed, ...reachedHosts(observed).map(([, { formed }]) => formed)]
   return onHost !== undefined && records.some((formed) => formed !== undefined && formed.clusterId !== clusterId)
 }
 
@@ -35,7 +35,7 @@ export function lostMembers(
   observed: ObservedState,
 ): NodeName[] {
   if (!mayHaveServed(recorded, store, observed) || reachedHosts(observed).some(([, on]) => isHealthy(on))) return []
-  const members = [recorded.onHost?.host ?? '', ...(store?.formed?.members ?? []).map(({ name }) => name)]
+  const members = [recorded.onHost?.host ?? '', ...(store?.records.formed?.members ?? []).map(({ name }) => name)]
   const nodes = cluster.nodes
     .map(({ name }) => name)
     .filter((name) => reached(observed, name) !== undefined || !recorded.gone.some((each) => each.name === name))

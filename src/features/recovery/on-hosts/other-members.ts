@@ -1,20 +1,20 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { DeployError } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
-import type { MemberEntry } from '../../../etcd/etcdctl-output.ts'
-import { layoutOf } from '../../../deployed/layout.ts'
-import { peerUrl } from '../../../inventory/network/urls.ts'
-import type { Cluster, Node, NodeName } from '../../../inventory/model.ts'
-import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
-import { observeHosts } from '../../../observe/hosts.ts'
-import { hasWholeMember } from '../../../observe/data/member-data.ts'
-import { isHealthy, memberList, memberOfNode } from '../../../observe/members.ts'
-import { reached, reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import { isHalfJoined } from '../../../preflight/members/partial-join.ts'
-import { withLocks } from '../../../session/with-locks.ts'
-import { hostChange } from '../../../steps/host-change.ts'
-import { runs } from '../../../steps/stop.ts'
+import { DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
+import { peerUrl } from '#inventory/network/urls.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { hasWholeMember } from '#observe/data/member-data.ts'
+import { observeHosts } from '#observe/hosts.ts'
+import { isHealthy, memberList, memberOfNode } from '#observe/members.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
+import { isHalfJoined } from '#preflight/members/partial-join.ts'
+import { withLocks } from '#session/with-locks.ts'
+import { hostChange } from '#steps/host-change.ts'
+import { runs } from '#steps/stop.ts'
 import { namesOf } from '../restore/members.ts'
 import { restorationOf } from '../restore/recorded.ts'
 import { changeHosts, throwAll } from '../restore/stop-members.ts'
@@ -95,7 +95,7 @@ export async function removeLost(forming: Forming, before: ObservedState): Promi
     if (reached(before, node.name) === undefined)
       await (
         await session.state.openPki()
-      )?.rememberLeft({ node, memberId: member.id, since: new Date().toISOString() })
+      )?.records.rememberLeft({ node, memberId: member.id, since: new Date().toISOString() })
     await runAmong(forming, others, removeLostMember.stages, { leaves: { name: node.name, id: member.id } })
   }
   return observeHosts(session)

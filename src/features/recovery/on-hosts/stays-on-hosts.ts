@@ -1,6 +1,6 @@
-import { minorSeries } from '../../../etcd/releases/versions.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import { isLarge } from '../../past/api.ts'
+import { minorSeries } from '#etcd/releases/versions.ts'
+import { isLarge } from '#features/past/api.ts'
+import type { Cluster } from '#inventory/model.ts'
 import type { SnapshotFacts } from '../restore/snapshot-fits.ts'
 
 type Sizes = Pick<SnapshotFacts, 'sizeBytes' | 'totalSizeBytes'>

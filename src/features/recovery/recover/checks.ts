@@ -1,14 +1,14 @@
-import { suggest } from '../../../base/suggest.ts'
-import { refusal, refusalOn, type Problem } from '../../../engine/problem.ts'
-import { quorumOf } from '../../../etcd/quorum.ts'
-import type { Cluster, Node } from '../../../inventory/model.ts'
-import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
-import { hasWholeMember } from '../../../observe/data/member-data.ts'
-import { isHealthy, isLeaderless, memberList, memberOfNode } from '../../../observe/members.ts'
-import { reachedHosts, type ObservedState, type ReachedHost } from '../../../observe/state.ts'
-import { checkSameMembers } from '../restore/situation.ts'
+import { suggest } from '#base/suggest.ts'
+import { refusal, refusalOn, type Problem } from '#engine/problem.ts'
+import { quorumOf } from '#etcd/quorum.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { hasWholeMember } from '#observe/data/member-data.ts'
+import { isHealthy, isLeaderless, memberList, memberOfNode } from '#observe/members.ts'
+import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import { namesOf } from '../restore/members.ts'
 import { startOver, type Restoration } from '../restore/recorded.ts'
+import { checkSameMembers } from '../restore/situation.ts'
 
 /** No flag overrides this check: a second cluster beside a working one would split the writes of the clients. */
 export function checkNoLeader({ service }: Cluster, observed: ObservedState): Problem[] {

@@ -1,5 +1,5 @@
-import { refusedError, type DeployError } from '../../../base/errors.ts'
-import { suggest, type Suggestion } from '../../../base/suggest.ts'
+import { refusedError, type DeployError } from '#base/errors.ts'
+import { suggest, type Suggestion } from '#base/suggest.ts'
 
 /** Data from which the new cluster can be formed. The raft term is left out, as every failed election raises it. */
 export interface Source {

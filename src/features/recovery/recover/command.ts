@@ -1,4 +1,4 @@
-import type { ExitCode } from '../../../base/errors.ts'
+import type { ExitCode } from '#base/errors.ts'
 import { recoverName } from '../operation-names.ts'
 import { remainderForRecover } from '../restore/old-cluster.ts'
 import { runRestoration, type RestorationOptions } from '../restore/run.ts'

@@ -1,15 +1,10 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 
-import { usageError } from '../../../base/errors.ts'
-import type { Suggestion } from '../../../base/suggest.ts'
-import type { Problem } from '../../../engine/problem.ts'
-import { refuse } from '../../../engine/refuse.ts'
-import type { NodeName } from '../../../inventory/model.ts'
-import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
-import { archivedDataOf } from '../../../observe/data/archived-data.ts'
-import { reached, type ObservedState } from '../../../observe/state.ts'
-import type { Session } from '../../../session/session.ts'
+import { usageError } from '#base/errors.ts'
+import type { Suggestion } from '#base/suggest.ts'
+import type { Problem } from '#engine/problem.ts'
+import { refuse } from '#engine/refuse.ts'
 import {
   allAfter,
   archiveOnHosts,
@@ -23,7 +18,12 @@ import {
   unpackedSnapshot,
   type BackupJson,
   type Point,
-} from '../../past/api.ts'
+} from '#features/past/api.ts'
+import type { NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { archivedDataOf } from '#observe/data/archived-data.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
+import type { Session } from '#session/session.ts'
 import { examineDatabases } from '../on-hosts/examine-databases.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
 import { localData } from '../replay/replayed.ts'

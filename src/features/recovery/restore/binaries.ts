@@ -1,7 +1,7 @@
-import { bringBinaries, type Bring, type BroughtBinaries } from '../../../desired/fetch-binaries.ts'
-import { DeployError } from '../../../base/errors.ts'
-import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import { hasVerifiedBinaries } from '../../../steps/binaries.ts'
+import { DeployError } from '#base/errors.ts'
+import { bringBinaries, type Bring, type BroughtBinaries } from '#desired/fetch-binaries.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { hasVerifiedBinaries } from '#steps/binaries.ts'
 
 /** Fetches the binaries to the controller. If their source fails, it is enough that every host already has them. */
 export async function binariesForRestore(

@@ -1,25 +1,25 @@
-import { memberLeafName } from '../../../desired/certificate-names.ts'
-import { ClusterPki } from '../../../desired/cluster-pki.ts'
-import { observe } from '../../../engine/observe.ts'
-import { asWarnings, type Problem } from '../../../engine/problem.ts'
-import { DeployError } from '../../../base/errors.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
-import { commandTimeout } from '../../../inventory/timeouts.ts'
-import { readHost } from '../../../observe/parse/host.ts'
-import { hostProbe, peersProbe } from '../../../observe/probe/host.ts'
-import { reachedHosts, withHost, type ObservedState } from '../../../observe/state.ts'
-import type { PkiStore } from '../../../pki/store.ts'
-import { expiredCaProblems, validityProblems } from '../../../preflight/certificates/validity.ts'
-import { checkSnapshotFits, type SnapshotFacts } from './snapshot-fits.ts'
-import { memberFolders, without } from '../../../steps/host-change.ts'
-import { refuseUnwritable } from '../../../pki/writable.ts'
-import { clusterProblems } from '../../../session/stages/cluster-problems.ts'
-import type { Session } from '../../../session/session.ts'
-import { withReadableSecrets } from '../../../session/stages/step-inputs.ts'
+import { DeployError } from '#base/errors.ts'
+import { featureFiles } from '#deployed/feature-files.ts'
+import { memberLeafName } from '#desired/certificate-names.ts'
+import { ClusterPki } from '#desired/cluster-pki.ts'
+import { observe } from '#engine/observe.ts'
+import { asWarnings, type Problem } from '#engine/problem.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { commandTimeout } from '#inventory/timeouts.ts'
+import { readHost } from '#observe/parse/host.ts'
+import { hostProbe, peersProbe } from '#observe/probe/host.ts'
+import { reachedHosts, withHost, type ObservedState } from '#observe/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { refuseUnwritable } from '#pki/writable.ts'
+import { expiredCaProblems, validityProblems } from '#preflight/certificates/validity.ts'
+import type { Session } from '#session/session.ts'
+import { clusterProblems } from '#session/stages/cluster-problems.ts'
+import { withReadableSecrets } from '#session/stages/step-inputs.ts'
+import { memberFolders, without } from '#steps/host-change.ts'
 import { binariesForRestore } from './binaries.ts'
+import { checkSnapshotFits, type SnapshotFacts } from './snapshot-fits.ts'
 import { checkSpace } from './space.ts'
-import { featureFiles } from '../../../deployed/feature-files.ts'
 
 /**
  * Finds everything that would keep the hosts of the session from forming a new cluster with this snapshot, also while
@@ -36,7 +36,7 @@ export async function checkRestore(
   const pki = new ClusterPki({ cluster, state: session.state, emit, replacesRevoked: true, isRecovery: true })
   const store = await pki.open()
   const restores = { ...snapshot, sha256: '', isProven: true }
-  const facts = { cluster, store, isFormed: false, left: store?.left ?? [] }
+  const facts = { cluster, store, isFormed: false, left: store?.records.left ?? [] }
   const obstacles = [
     ...clusterProblems({ cluster, emit, signal, may: 'form', restores }, facts, afterTheEnd(cluster, observed)),
     ...(await checkSpace(session, observed, snapshot.sizeBytes)),

@@ -1,16 +1,16 @@
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 
-import { memberAt } from '../../../desired/recorded-members.ts'
-import type { OperationRecord } from '../../../engine/operation.ts'
-import { quorumOf } from '../../../etcd/quorum.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import { isHealthy } from '../../../observe/members.ts'
-import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import { isSamePlace, type RecordedMember } from '../../../pki/state.ts'
-import type { PkiStore } from '../../../pki/store.ts'
-import { confirmedIf, type Verdict } from '../../../session/operation/claims.ts'
-import type { Session } from '../../../session/session.ts'
+import { memberAt } from '#desired/recorded-members.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import { quorumOf } from '#etcd/quorum.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { isHealthy } from '#observe/members.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { isSamePlace, type RecordedMember } from '#pki/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { confirmedIf, type Verdict } from '#session/operation/claims.ts'
+import type { Session } from '#session/session.ts'
 import { sourceWord } from '../claim.ts'
 import { lostMembers } from '../on-hosts/lost-members.ts'
 import { recoverName } from '../operation-names.ts'
@@ -69,7 +69,7 @@ export async function confirmRestoration(
 
 /** Uses only the controller's SSH options, because `pki/` keeps gone members and later commands log in to them. */
 function ownMember({ nodes }: Cluster, store: PkiStore | undefined, claimed: RecordedMember): RecordedMember[] {
-  const known = [...nodes, ...(store?.formed?.members ?? []), ...(store?.ended ?? [])].find(
+  const known = [...nodes, ...(store?.records.formed?.members ?? []), ...(store?.records.ended ?? [])].find(
     (member) => member.name === claimed.name && isSamePlace(member, claimed),
   )
   if (known !== undefined) return [{ ...known, settings: {}, gone: true }]
@@ -100,11 +100,12 @@ function contradictions(
   { clusterId, gone }: Restoration,
   observed: ObservedState,
 ): string[] {
-  if (store?.formed === undefined) return []
-  const serving = stillServing(cluster, store.formed, observed)
+  if (store?.records.formed === undefined) return []
+  const serving = stillServing(cluster, store.records.formed, observed)
   if (serving === undefined) return []
   const isKnown =
-    clusterId === undefined || [store.formed, ...store.closed].some((each) => each.clusterId === clusterId)
+    clusterId === undefined ||
+    [store.records.formed, ...store.records.closed].some((each) => each.clusterId === clusterId)
   return [
     ...(isKnown ? [] : [`it replaces the cluster ${clusterId}, which pki/ does not know`]),
     ...gone.flatMap(({ name }) => (serving.includes(name) ? [`${name} is not gone, but serves`] : [])),

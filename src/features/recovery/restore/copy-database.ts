@@ -1,15 +1,15 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { shellFile } from '../../../base/shell-file.ts'
-import { hostOf } from '../../../engine/observe.ts'
-import { runScript } from '../../../engine/run-script.ts'
-import { scriptFailure } from '../../../engine/script-failure.ts'
-import { task } from '../../../engine/task.ts'
-import type { Cluster, NodeName } from '../../../inventory/model.ts'
-import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
-import type { Session } from '../../../session/session.ts'
-import { receiveSnapshot, SourceFailed } from '../../../transfer/receive.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { hostOf } from '#engine/observe.ts'
+import { runScript } from '#engine/run-script.ts'
+import { scriptFailure } from '#engine/script-failure.ts'
+import { task } from '#engine/task.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import type { Session } from '#session/session.ts'
+import { receiveSnapshot, SourceFailed } from '#transfer/receive.ts'
 
 /**
  * Copies the database of a stopped member, and appends its SHA-256, which makes it an ordinary snapshot. Replaces an

@@ -1,12 +1,12 @@
-import { shellFile } from '../../../base/shell-file.ts'
-import { hostOf } from '../../../engine/observe.ts'
-import { runScript } from '../../../engine/run-script.ts'
-import { BrokenDatabase } from '../../../etcd/snapshot/bbolt-bytes.ts'
-import { readMeta } from '../../../etcd/snapshot/bbolt-meta.ts'
-import type { NodeName } from '../../../inventory/model.ts'
-import type { SnapshotFacts } from './snapshot-fits.ts'
-import type { Session } from '../../../session/session.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { hostOf } from '#engine/observe.ts'
+import { runScript } from '#engine/run-script.ts'
+import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
+import { readMeta } from '#etcd/snapshot/bbolt-meta.ts'
+import type { NodeName } from '#inventory/model.ts'
+import type { Session } from '#session/session.ts'
 import { databaseOf } from './copy-database.ts'
+import type { SnapshotFacts } from './snapshot-fits.ts'
 
 /** Describes the largest database of these members, before they are stopped for a copy. */
 export async function largestDatabase(session: Session, hosts: readonly NodeName[]): Promise<SnapshotFacts> {

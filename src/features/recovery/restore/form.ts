@@ -1,32 +1,32 @@
 import { existsSync } from 'node:fs'
 
-import { suggest } from '../../../base/suggest.ts'
-import type { DesiredSnapshot } from '../../../desired/state.ts'
-import { endIntent } from '../../../engine/intent.ts'
-import { finishCommand, type OperationRecord } from '../../../engine/operation.ts'
-import type { Problem } from '../../../engine/problem.ts'
-import type { Outcome } from '../../../engine/run-context.ts'
-import { DeployError, DeployErrors, refusedError } from '../../../base/errors.ts'
-import type { SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
-import type { ObservedState } from '../../../observe/state.ts'
-import { endMembers } from '../../cluster/api.ts'
-import type { RunAbout } from '../../../session/operation/run.ts'
-import type { ChangeOptions } from '../../../session/options.ts'
-import { runStages, warnOfUnfinished } from '../../../session/stages/run-stages.ts'
-import { contextOf, type Session } from '../../../session/session.ts'
-import { withLocks } from '../../../session/with-locks.ts'
-import { readSnapshot } from '../../past/api.ts'
+import { DeployError, DeployErrors, refusedError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { DesiredSnapshot } from '#desired/state.ts'
+import { endIntent } from '#engine/intent.ts'
+import { finishCommand, type OperationRecord } from '#engine/operation.ts'
+import type { Problem } from '#engine/problem.ts'
+import type { Outcome } from '#engine/run-context.ts'
+import type { SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
+import { endMembers } from '#features/cluster/api.ts'
+import { readSnapshot } from '#features/past/api.ts'
+import { highestRevision } from '#observe/data/highest-revision.ts'
+import type { ObservedState } from '#observe/state.ts'
+import { afterRun } from '#session/after-run.ts'
+import type { RunAbout } from '#session/operation/run.ts'
+import type { ChangeOptions } from '#session/options.ts'
+import { contextOf, type Session } from '#session/session.ts'
+import { runStages, warnOfUnfinished } from '#session/stages/run-stages.ts'
+import { withLocks } from '#session/with-locks.ts'
 import { findSource } from '../on-hosts/first-member.ts'
 import { formThroughFirst } from '../on-hosts/form.ts'
 import { removeUploads } from '../on-hosts/upload.ts'
 import { userProblems, usersForAll } from '../users/settle.ts'
-import type { Leave } from './run.ts'
+import { binariesForRestore } from './binaries.ts'
 import { proveWrites } from './prove-writes.ts'
 import { restorationOf, startOver, type DataFile } from './recorded.ts'
+import type { Leave } from './run.ts'
 import { endAbandoned } from './start-over.ts'
-import { binariesForRestore } from './binaries.ts'
-import { highestRevision } from '../../../observe/data/highest-revision.ts'
-import { afterRun } from '../../../session/after-run.ts'
 
 interface Extras {
   leave: Leave
@@ -66,7 +66,7 @@ export async function formCluster(
     may: 'form',
     ...(restores && { restores }),
   })
-  await (await session.state.openPki())?.rememberEtcdRevision(highestRevision(outcome.observed))
+  await (await session.state.openPki())?.records.rememberEtcdRevision(highestRevision(outcome.observed))
 
   leave(await userProblems(session, recorded, restored, outcome.observed))
   const rejection = await withLocks(session, async (locked) => {
@@ -90,11 +90,11 @@ async function endEarlier(
   const recorded = restorationOf(record)
   const { clusterId, gone, onHost } = recorded
   const store = await session.state.openPki()
-  if (clusterId !== undefined && store?.formed?.clusterId === clusterId) {
+  if (clusterId !== undefined && store?.records.formed?.clusterId === clusterId) {
     // The job of its host may have removed an old backup during the questions.
     if (onHost !== undefined) await findSource(session, onHost, recorded)
     await endMembers(session, clusterId, { moreProblems, isRestoring: true })
-    await store.close(new Date(), gone)
+    await store.records.close(new Date(), gone)
   } else if (gone.length > 0 && onHost === undefined) await endAbandoned(session, gone)
 }
 

@@ -1,4 +1,4 @@
-import type { SummedRevision } from '../../../etcd/snapshot/snapshot-status.ts'
+import type { SummedRevision } from '#etcd/snapshot/snapshot-status.ts'
 
 /** A checksum of the existing keys and their values. Unlike etcd's hashes, it does not depend on compactions. */
 export class LiveSum {

@@ -1,10 +1,10 @@
-import { memberAt } from '../../../desired/recorded-members.ts'
-import { placeIn } from '../../../etcd/reported-url.ts'
-import type { Cluster, Node, NodeName } from '../../../inventory/model.ts'
-import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
-import { memberList, memberNameOn } from '../../../observe/members.ts'
-import { reached, reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import { isSamePlace, type RecordedMember } from '../../../pki/state.ts'
+import { memberAt } from '#desired/recorded-members.ts'
+import { placeIn } from '#etcd/reported-url.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { memberList, memberNameOn } from '#observe/members.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
+import { isSamePlace, type RecordedMember } from '#pki/state.ts'
 
 /** The nodes whose hosts answer and have the database of a member. */
 export function survivorsOf(cluster: Cluster, observed: ObservedState): NodeName[] {

@@ -1,18 +1,13 @@
-import { suggest } from '../../../base/suggest.ts'
-import { warningOn, type Problem } from '../../../engine/problem.ts'
-import { layoutOf } from '../../../deployed/layout.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import {
-  reachedHosts,
-  type ObservedFormedMarker,
-  type ObservedState,
-  type ReachedHost,
-} from '../../../observe/state.ts'
-import { isSameCa } from '../../../pki/certificate.ts'
-import { crlTimes } from '../../../pki/revocation/crl-times.ts'
-import type { PkiStore } from '../../../pki/store.ts'
-import { lackedRevocations } from '../../../preflight/certificates/crl-match.ts'
-import { certificatesIn, checkPkiMatch, isPast } from '../../../preflight/certificates/pki-match.ts'
+import { suggest } from '#base/suggest.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { warningOn, type Problem } from '#engine/problem.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { reachedHosts, type ObservedFormedMarker, type ObservedState, type ReachedHost } from '#observe/state.ts'
+import { isSameCa } from '#pki/certificate.ts'
+import { crlTimes } from '#pki/revocation/crl-times.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { lackedRevocations } from '#preflight/certificates/crl-match.ts'
+import { certificatesIn, checkPkiMatch, isPast } from '#preflight/certificates/pki-match.ts'
 import type { Situation } from './situation.ts'
 
 /**
@@ -40,7 +35,7 @@ export function presentClusterId(
   observed: ObservedState,
   store: PkiStore | undefined,
 ): string | undefined {
-  return (laterCluster(cluster, observed, store) ?? store?.formed)?.clusterId
+  return (laterCluster(cluster, observed, store) ?? store?.records.formed)?.clusterId
 }
 
 /**
@@ -62,8 +57,8 @@ export async function updateOlderPki({ session, observed }: Situation): Promise<
   if (revocations.length > 0) await store.revoke(revocations, crlTimes(cluster, new Date()))
   const later = laterCluster(cluster, observed, store)
   if (later === undefined) return
-  await store.close(new Date(later.formedAt), [])
-  await store.rememberFormed({ ...later, formedAt: new Date(later.formedAt) })
+  await store.records.close(new Date(later.formedAt), [])
+  await store.records.rememberFormed({ ...later, formedAt: new Date(later.formedAt) })
 }
 
 function laterCluster(
@@ -76,7 +71,7 @@ function laterCluster(
   const formed = hosts[0]?.formed
   if (formed?.cluster !== cluster.name) return undefined
   const isOurs = hosts.every((on) => on.formed?.clusterId === formed.clusterId && trustsOurCa(cluster, on, store))
-  const known = [...store.closed, ...(store.formed === undefined ? [] : [store.formed])]
+  const known = [...store.records.closed, ...(store.records.formed === undefined ? [] : [store.records.formed])]
   const isLater = known.every(({ clusterId, formedAt }) => clusterId !== formed.clusterId && formedAt < formed.formedAt)
   return isOurs && isLater ? formed : undefined
 }

@@ -1,9 +1,9 @@
+import { readBackups } from '#features/past/api.ts'
+import { highestRevision } from '#observe/data/highest-revision.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { ClusterRecords } from '#pki/cluster-records.ts'
 import { leastRaise } from './amounts.ts'
-import type { ObservedState } from '../../../observe/state.ts'
-import type { PkiStore } from '../../../pki/store.ts'
-import { readBackups } from '../../past/api.ts'
 import type { Situation } from './situation.ts'
-import { highestRevision } from '../../../observe/data/highest-revision.ts'
 
 /**
  * Returns by how much a restore must raise this revision. Without that, a client that watches from a revision which the
@@ -14,17 +14,21 @@ export async function raiseFor({ session, observed, store, earlier }: Situation,
   const backups = session.cluster.backup === undefined ? [] : await readBackups(session).catch(() => [])
   // An interrupted run may have stopped the members, which then report no revision.
   const before = (earlier?.source?.revision ?? 0) + (earlier?.raise ?? 0) - leastRaise
-  return raiseAbove(revision, store, [highestRevision(observed), before, ...backups.map((backup) => backup.revision)])
+  return raiseAbove(revision, store?.records, [
+    highestRevision(observed),
+    before,
+    ...backups.map((backup) => backup.revision),
+  ])
 }
 
 export function raiseAbove(
   revision: number,
-  store: Pick<PkiStore, 'closed' | 'formed' | 'etcdRevision'> | undefined,
+  records: Pick<ClusterRecords, 'closed' | 'formed' | 'etcdRevision'> | undefined,
   known: readonly number[],
 ): number {
   // Older releases have recorded no revisions. Each cluster but the first may come from a restore.
-  const restores = (store?.closed.length ?? 0) + (store?.formed === undefined ? 0 : 1) - 1
-  const all = [revision, store?.etcdRevision ?? 0, restores * leastRaise, ...known.filter(Number.isSafeInteger)]
+  const restores = (records?.closed.length ?? 0) + (records?.formed === undefined ? 0 : 1) - 1
+  const all = [revision, records?.etcdRevision ?? 0, restores * leastRaise, ...known.filter(Number.isSafeInteger)]
   return all.reduce((a, b) => Math.max(a, b)) - revision + leastRaise
 }
 

@@ -1,12 +1,12 @@
-import { mayStillBeMember, membersByCertificate } from '../../../desired/recorded-members.ts'
-import { refusal, type Problem } from '../../../engine/problem.ts'
-import { initialCluster } from '../../../inventory/network/urls.ts'
-import { hasQuorum } from '../../../observe/members.ts'
-import { hostsOf } from '../../../observe/new-nodes.ts'
-import { reached, type ObservedState } from '../../../observe/state.ts'
-import type { RecordedMember } from '../../../pki/state.ts'
-import type { PkiStore } from '../../../pki/store.ts'
-import type { Session } from '../../../session/session.ts'
+import { mayStillBeMember, membersByCertificate } from '#desired/recorded-members.ts'
+import { refusal, type Problem } from '#engine/problem.ts'
+import { initialCluster } from '#inventory/network/urls.ts'
+import { hasQuorum } from '#observe/members.ts'
+import { hostsOf } from '#observe/new-nodes.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
+import type { RecordedMember } from '#pki/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import type { Session } from '#session/session.ts'
 import { mayHaveServed } from '../on-hosts/lost-members.ts'
 import { isAmong, missingMembers, oldMembers, survivorsOf } from './members.ts'
 import { isUntouched, restorationOf, type Restoration } from './recorded.ts'
@@ -42,7 +42,7 @@ export function situationOf(
 ): Situation {
   const earlier = own && restorationOf(own)
   const clusterId = earlier === undefined ? present : earlier.clusterId
-  const hasEnded = clusterId === undefined || (earlier !== undefined && store?.formed?.clusterId !== clusterId)
+  const hasEnded = clusterId === undefined || (earlier !== undefined && store?.records.formed?.clusterId !== clusterId)
   const hasBegun = earlier !== undefined && (hasEnded || !isUntouched(whole.cluster, earlier, all))
   const settled = hasBegun && !hasLostSource(earlier, store, all) ? earlier : undefined
   const old = hasEnded || store === undefined ? [] : membersOf(whole, store, all)
@@ -93,6 +93,6 @@ function hasLostSource(earlier: Restoration, store: PkiStore | undefined, observ
 
 /** The member list of a cluster with quorum is newer than `pki/`. */
 function membersOf({ cluster }: Session, store: PkiStore, observed: ObservedState): RecordedMember[] {
-  const old = oldMembers(cluster, store.formed?.members ?? membersByCertificate(cluster, store), observed)
+  const old = oldMembers(cluster, store.records.formed?.members ?? membersByCertificate(cluster, store), observed)
   return hasQuorum(cluster, observed) ? old.filter((member) => mayStillBeMember(cluster, member, observed)) : old
 }

@@ -1,9 +1,9 @@
-import { refusal, type Problem } from '../../../engine/problem.ts'
-import { DeployError } from '../../../base/errors.ts'
-import type { SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
-import { compareVersions, minorSeries } from '../../../etcd/releases/versions.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import { mebibytes, quotaBelow } from '../../../preflight/quota.ts'
+import { DeployError } from '#base/errors.ts'
+import { refusal, type Problem } from '#engine/problem.ts'
+import { compareVersions, minorSeries } from '#etcd/releases/versions.ts'
+import type { SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { mebibytes, quotaBelow } from '#preflight/quota.ts'
 
 /** The facts that the checks need. `recover` knows only some of them before it stops the survivors. */
 export type SnapshotFacts = Pick<

@@ -1,27 +1,27 @@
 import { rmSync } from 'node:fs'
 
-import { clusterTokenOn } from '../../../observe/cluster-token.ts'
-import { refuse } from '../../../engine/refuse.ts'
-import { envValues } from '../../../etcd/settings/env-file.ts'
-import { layoutOf } from '../../../deployed/layout.ts'
-import { idsOfNewCluster } from '../../../etcd/member-ids.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { refuse } from '#engine/refuse.ts'
+import { idsOfNewCluster } from '#etcd/member-ids.ts'
+import { envValues } from '#etcd/settings/env-file.ts'
+import { servedRevision, snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
+import { endMembers } from '#features/cluster/api.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { initialCluster, peerUrl } from '#inventory/network/urls.ts'
+import { clusterTokenOn } from '#observe/cluster-token.ts'
+import { ownershipOf } from '#observe/foreign/ownership.ts'
+import { observeHosts } from '#observe/hosts.ts'
+import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
+import type { RecordedMember } from '#pki/state.ts'
+import type { Session } from '#session/session.ts'
+import { withLocks } from '#session/with-locks.ts'
 import { leastRaise } from './amounts.ts'
-import { servedRevision, snapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
-import { initialCluster, peerUrl } from '../../../inventory/network/urls.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import { observeHosts } from '../../../observe/hosts.ts'
-import { ownershipOf } from '../../../observe/foreign/ownership.ts'
-import { reachedHosts, type ObservedState, type ReachedHost } from '../../../observe/state.ts'
-import type { RecordedMember } from '../../../pki/state.ts'
-import { checkQuota } from './snapshot-fits.ts'
-import { endMembers } from '../../cluster/api.ts'
-import type { Session } from '../../../session/session.ts'
-import { withLocks } from '../../../session/with-locks.ts'
 import { copyDatabase, copyPath } from './copy-database.ts'
 import { largestDatabase } from './database-sizes.ts'
 import { survivorsOf } from './members.ts'
 import type { DataFile, Restoration } from './recorded.ts'
 import type { Situation } from './situation.ts'
+import { checkQuota } from './snapshot-fits.ts'
 import { checkSpace } from './space.ts'
 import { stopMembers } from './stop-members.ts'
 
@@ -68,7 +68,7 @@ export async function endAbandoned(session: Session, gone: readonly RecordedMemb
   const { clusterId, token, peerUrls } = attempt
   const members = gone.filter((member) => peerUrls.includes(peerUrl(cluster, member)))
   // First, as the hosts no longer show the attempt afterwards.
-  await (await session.state.openPki())?.abandon({ clusterId, token, members }, new Date())
+  await (await session.state.openPki())?.records.abandon({ clusterId, token, members }, new Date())
   await endMembers(session, clusterId, { isRestoring: true })
 }
 

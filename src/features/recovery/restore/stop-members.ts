@@ -1,10 +1,10 @@
-import type { EtcdChange } from '../../../desired/state.ts'
-import { allWaves } from '../../../engine/plan.ts'
-import { combineErrors, type DeployError } from '../../../base/errors.ts'
-import type { ObservedState } from '../../../observe/state.ts'
-import { applyWave } from '../../../session/stages/apply.ts'
-import { stopAll } from '../../../steps/stop.ts'
-import type { Session } from '../../../session/session.ts'
+import { combineErrors, type DeployError } from '#base/errors.ts'
+import type { EtcdChange } from '#desired/state.ts'
+import { allWaves } from '#engine/plan.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { Session } from '#session/session.ts'
+import { applyWave } from '#session/stages/apply.ts'
+import { stopAll } from '#steps/stop.ts'
 
 /** Stops all members, so that their databases can be copied. The caller holds the locks. */
 export async function stopMembers(session: Session, observed: ObservedState, firstWave = 1): Promise<void> {

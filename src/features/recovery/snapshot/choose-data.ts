@@ -1,8 +1,8 @@
 import { basename } from 'node:path'
 
-import { timeText, type Moment } from '../../../etcd/moment.ts'
-import type { Session } from '../../../session/session.ts'
-import type { RestoredBy } from '../../backups/api.ts'
+import { timeText, type Moment } from '#etcd/moment.ts'
+import type { RestoredBy } from '#features/backups/api.ts'
+import { reachFrom, readSegments, timeOfEnd } from '#features/journal/api.ts'
 import {
   archiveIn,
   archiveOnHosts,
@@ -21,8 +21,8 @@ import {
   type Copies,
   type Point,
   type PointChoice,
-} from '../../past/api.ts'
-import { reachFrom, readSegments, timeOfEnd } from '../../journal/api.ts'
+} from '#features/past/api.ts'
+import type { Session } from '#session/session.ts'
 
 export interface DataChoice extends PointChoice {
   copies?: Copies | undefined

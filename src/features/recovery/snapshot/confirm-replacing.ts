@@ -1,17 +1,21 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { suggest } from '../../../base/suggest.ts'
-import { asWarnings } from '../../../engine/problem.ts'
-import { refuse } from '../../../engine/refuse.ts'
-import { DeployError, specificCode } from '../../../base/errors.ts'
-import { servedRevision, snapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
-import { warnOfV2Keys, v2KeysOf, v2Sentence } from '../../../observe/data/v2-keys.ts'
-import { checkDeletedData } from '../../../preflight/data/deleted.ts'
-import { authProblems } from '../../../preflight/etcd-auth.ts'
-import { notConfirmed } from '../../../session/confirm.ts'
-import { isLeader } from '../../../observe/members.ts'
-import { reachedHosts } from '../../../observe/state.ts'
+import { DeployError, specificCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { asWarnings } from '#engine/problem.ts'
+import { refuse } from '#engine/refuse.ts'
+import { servedRevision, snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
+import { highestRevision } from '#observe/data/highest-revision.ts'
+import { warnOfV2Keys, v2KeysOf, v2Sentence } from '#observe/data/v2-keys.ts'
+import { isLeader } from '#observe/members.ts'
+import { reachedHosts } from '#observe/state.ts'
+import { checkDeletedData } from '#preflight/data/deleted.ts'
+import { authProblems } from '#preflight/etcd-auth.ts'
+import { notConfirmed } from '#session/confirm.ts'
+import { backUpOnHosts, namingUseBackup, snapshotName, type SnapshotFlags } from '#session/operation/snapshot-before.ts'
+import type { Session } from '#session/session.ts'
+import { takeSnapshot } from '#snapshots/take.ts'
 import { findFile } from '../on-hosts/host-file.ts'
 import type { Copy } from '../on-hosts/keep-copy.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
@@ -19,17 +23,8 @@ import { databaseOf } from '../restore/copy-database.ts'
 import { keyChanges, LiveSum } from '../restore/live-sum.ts'
 import { namesOf } from '../restore/members.ts'
 import type { Situation } from '../restore/situation.ts'
-import type { Session } from '../../../session/session.ts'
-import {
-  backUpOnHosts,
-  namingUseBackup,
-  snapshotName,
-  type SnapshotFlags,
-} from '../../../session/operation/snapshot-before.ts'
-import { takeSnapshot } from '../../../snapshots/take.ts'
 import { lossText, type Loss } from './loss.ts'
 import type { Source } from './source.ts'
-import { highestRevision } from '../../../observe/data/highest-revision.ts'
 
 /**
  * Prints what the restore will lose, and asks. A snapshot of the present data shows the keys that change, and can undo

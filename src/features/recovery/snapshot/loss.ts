@@ -1,4 +1,4 @@
-import { countText } from '../../../ui/units.ts'
+import { countText } from '#ui/units.ts'
 
 interface Data {
   revision: number | undefined

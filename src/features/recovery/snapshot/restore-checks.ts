@@ -1,13 +1,13 @@
-import { suggest } from '../../../base/suggest.ts'
-import { finishCommand, type OperationRecord } from '../../../engine/operation.ts'
-import { refusal, type Problem } from '../../../engine/problem.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import { checkHostIsFree } from '../../../preflight/foreign-host.ts'
-import { hasMemberData } from '../../../observe/data/member-data.ts'
-import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import type { SnapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
+import { suggest } from '#base/suggest.ts'
+import { finishCommand, type OperationRecord } from '#engine/operation.ts'
+import { refusal, type Problem } from '#engine/problem.ts'
+import type { SnapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { hasMemberData } from '#observe/data/member-data.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { checkHostIsFree } from '#preflight/foreign-host.ts'
 import { startOver } from '../restore/recorded.ts'
-import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 
 /** Finds hosts with an etcd not managed by etcd-deploy. The next check suggests `down`, which would not remove it. */
 export function checkHostsAreFree(cluster: Cluster, observed: ObservedState): Problem[] {

@@ -1,11 +1,11 @@
 import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 
-import { usageError } from '../../../base/errors.ts'
-import { momentOf, type Moment } from '../../../etcd/moment.ts'
-import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
-import type { Session } from '../../../session/session.ts'
-import { backupName, copiesIn, isLargeFile, readSnapshot, unpackedSnapshot, type Copies } from '../../past/api.ts'
+import { usageError } from '#base/errors.ts'
+import { momentOf, type Moment } from '#etcd/moment.ts'
+import { snapshotToRestore, type SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
+import { backupName, copiesIn, isLargeFile, readSnapshot, unpackedSnapshot, type Copies } from '#features/past/api.ts'
+import type { Session } from '#session/session.ts'
 import { type Data } from '../restore/data.ts'
 
 export interface Source<Snapshot extends Data = Data> {

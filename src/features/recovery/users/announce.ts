@@ -1,9 +1,7 @@
-import { refusedError, type DeployError } from '../../../base/errors.ts'
-import { refuse } from '../../../engine/refuse.ts'
-import { logsInByCertificate, needsPassword } from '../../../deployed/login/layout.ts'
-import type { AuthStore } from '../../../etcd/snapshot/auth-store.ts'
-import { reachedHosts } from '../../../observe/state.ts'
-import type { Session } from '../../../session/session.ts'
+import { refusedError, type DeployError } from '#base/errors.ts'
+import { logsInByCertificate, needsPassword } from '#deployed/login/layout.ts'
+import { refuse } from '#engine/refuse.ts'
+import type { AuthStore } from '#etcd/snapshot/auth-store.ts'
 import {
   changeLines,
   memberForAuth,
@@ -12,7 +10,9 @@ import {
   restoredUsers,
   withUnreadHashes,
   type RestoredUsers,
-} from '../../auth/api.ts'
+} from '#features/auth/api.ts'
+import { reachedHosts } from '#observe/state.ts'
+import type { Session } from '#session/session.ts'
 import { restorationOf, type Restoration } from '../restore/recorded.ts'
 import type { Situation } from '../restore/situation.ts'
 import { databasesOn, newestUsers, unlessFailing, usersIn, type Place } from './read.ts'

@@ -1,6 +1,6 @@
-import { bytesContent } from '../../../desired/file.ts'
-import type { DatabasePatch } from '../../../etcd/snapshot/bbolt-patch.ts'
-import type { FilePut } from '../../../host/host.ts'
+import { bytesContent } from '#desired/file.ts'
+import type { DatabasePatch } from '#etcd/snapshot/bbolt-patch.ts'
+import type { FilePut } from '#host/host.ts'
 
 /** The file for `patch_database`, and its last two arguments. */
 export function patchInput(path: string, { head, tail, tailAt }: DatabasePatch): { file: FilePut; sizes: string[] } {

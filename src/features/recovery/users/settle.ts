@@ -1,16 +1,10 @@
-import { DeployError } from '../../../base/errors.ts'
-import { shellFile } from '../../../base/shell-file.ts'
-import { suggest } from '../../../base/suggest.ts'
-import { timeForSize } from '../../../base/time-for-size.ts'
-import type { Problem } from '../../../engine/problem.ts'
-import { authPatch, type AuthStore } from '../../../etcd/snapshot/auth-store.ts'
-import type { DatabasePatch } from '../../../etcd/snapshot/bbolt-patch.ts'
-import type { NodeName } from '../../../inventory/model.ts'
-import type { ObservedState } from '../../../observe/state.ts'
-import { applyWave } from '../../../session/stages/apply.ts'
-import type { Session } from '../../../session/session.ts'
-import { withLocks } from '../../../session/with-locks.ts'
-import { hostChange } from '../../../steps/host-change.ts'
+import { DeployError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { suggest } from '#base/suggest.ts'
+import { timeForSize } from '#base/time-for-size.ts'
+import type { Problem } from '#engine/problem.ts'
+import { authPatch, type AuthStore } from '#etcd/snapshot/auth-store.ts'
+import type { DatabasePatch } from '#etcd/snapshot/bbolt-patch.ts'
 import {
   changeLines,
   keepPasswords,
@@ -19,7 +13,13 @@ import {
   readAuthOn,
   restoredUsers,
   type RestoredUsers,
-} from '../../auth/api.ts'
+} from '#features/auth/api.ts'
+import type { NodeName } from '#inventory/model.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { Session } from '#session/session.ts'
+import { applyWave } from '#session/stages/apply.ts'
+import { withLocks } from '#session/with-locks.ts'
+import { hostChange } from '#steps/host-change.ts'
 import { namesOf } from '../restore/members.ts'
 import type { Restoration } from '../restore/recorded.ts'
 import { newer, refuseUnreadable, warnOfUsers } from './announce.ts'

@@ -1,8 +1,8 @@
-import { usageError, type ExitCode } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
-import type { CommonOptions } from '../../../session/options.ts'
-import { withSession, type Session } from '../../../session/session.ts'
-import { withLocks } from '../../../session/with-locks.ts'
+import { usageError, type ExitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { CommonOptions } from '#session/options.ts'
+import { withSession, type Session } from '#session/session.ts'
+import { withLocks } from '#session/with-locks.ts'
 import { partsOf, type Parts } from '../run/parts.ts'
 
 /** The session of a command that fetches and stores by itself. */

@@ -2,7 +2,7 @@ import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:cryp
 
 import { Decrypter, Encrypter, Stanza } from 'age-encryption'
 
-import { Secret } from '../../../base/secret.ts'
+import { Secret } from '#base/secret.ts'
 
 /**
  * The file key of age, and the part of the header that wraps it with a passphrase. All states have the same until the

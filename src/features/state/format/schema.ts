@@ -1,6 +1,6 @@
 import { z } from 'zod'
 
-import { nameProblem } from '../../../inventory/names.ts'
+import { nameProblem } from '#inventory/names.ts'
 import { longestHistory } from '../history.ts'
 
 /** A fetch creates a directory for each revision up to the newest. */

@@ -1,5 +1,5 @@
-import { DeployError, refusedError } from '../../../base/errors.ts'
-import type { Secret } from '../../../base/secret.ts'
+import { DeployError, refusedError } from '#base/errors.ts'
+import type { Secret } from '#base/secret.ts'
 import { digestOf, indexOf, largestState, newestRevision, recordName, revisionIn, type Files } from '../files.ts'
 import type { Lineage } from '../history.ts'
 import type { AppliedInventory } from '../inventory.ts'

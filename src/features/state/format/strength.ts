@@ -2,9 +2,9 @@ import { randomInt } from 'node:crypto'
 
 import zxcvbn from 'zxcvbn'
 
-import { DeployError, exitCode } from '../../../base/errors.ts'
-import { Secret } from '../../../base/secret.ts'
-import { suggest } from '../../../base/suggest.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
+import { suggest } from '#base/suggest.ts'
 
 /** Root on a host can guess without a limit. With scrypt, 10^12 guesses take thousands of years of one processor. */
 const fewestGuessesLog10 = 12

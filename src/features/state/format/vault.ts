@@ -1,5 +1,5 @@
-import type { Secret } from '../../../base/secret.ts'
-import type { Passphrase } from '../../../pki/ca-key.ts'
+import type { Secret } from '#base/secret.ts'
+import type { Passphrase } from '#pki/ca-key.ts'
 import type { Files } from '../files.ts'
 import type { StateKey } from './keyring.ts'
 import type { Manifest, Opened } from './stored.ts'

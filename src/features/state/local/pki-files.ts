@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 
-import { removePath, renamePath } from '../../../base/durable-files.ts'
-import { publish } from '../../../pki/publish.ts'
+import { removePath, renamePath } from '#base/durable-files.ts'
+import { publish } from '#pki/publish.ts'
 import { indexPath, isIndex, newestRevision, revisionIn, type Files } from '../files.ts'
 
 /** Reads the cluster's directory in `pki/`. Unchanged files are cached, as a run reads it before each change. */

@@ -2,9 +2,9 @@ import { readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:
 import { hostname } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { removePath } from '../../../base/durable-files.ts'
-import { refusedError } from '../../../base/errors.ts'
-import { hasCode } from '../../../pki/publish.ts'
+import { removePath } from '#base/durable-files.ts'
+import { refusedError } from '#base/errors.ts'
+import { hasCode } from '#pki/publish.ts'
 
 const beatMs = 5000
 const silenceMs = 30_000

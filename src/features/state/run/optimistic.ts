@@ -1,6 +1,6 @@
-import type { ExitCode } from '../../../base/errors.ts'
-import type { Connection, Host, RunOptions, RunResult, Script } from '../../../host/host.ts'
-import type { Session } from '../../../session/session.ts'
+import type { ExitCode } from '#base/errors.ts'
+import type { Connection, Host, RunOptions, RunResult, Script } from '#host/host.ts'
+import type { Session } from '#session/session.ts'
 import { connected, idIn } from '../hosts/shelves.ts'
 import type { Parts } from './parts.ts'
 

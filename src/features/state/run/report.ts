@@ -1,6 +1,6 @@
-import { warningOf, type DeployError } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
-import type { Emit } from '../../../engine/events.ts'
+import { warningOf, type DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Emit } from '#engine/events.ts'
 import type { Entry } from '../history.ts'
 import type { Holdings } from '../sync/survey.ts'
 

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 
-import { commandTraits } from '../../../engine/command-traits.ts'
+import { commandTraits } from '#engine/command-traits.ts'
 import { meaningOf, signerIn, spellingOf, type AppliedInventory, type WrittenInventory } from '../inventory.ts'
 import type { LocalCopy, Position } from '../local/copy.ts'
 import { digestOfValues, merged, sharedValues, type Values } from './values.ts'

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 
-import type { Inventory, MachineOptions, NodeOptions } from '../../../inventory/define.ts'
-import { lookUp } from '../../../inventory/mistakes/describe.ts'
-import { isRecord } from '../../../inventory/differing-paths.ts'
+import type { Inventory, MachineOptions, NodeOptions } from '#inventory/define.ts'
+import { isRecord } from '#inventory/differing-paths.ts'
+import { lookUp } from '#inventory/mistakes/describe.ts'
 import { digestOf } from '../files.ts'
 import { sortedText, type WrittenInventory } from '../inventory.ts'
 

@@ -1,12 +1,12 @@
-import { refusedError } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
-import type { Problem } from '../../../engine/problem.ts'
-import { observeHosts } from '../../../observe/hosts.ts'
-import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import type { PkiStore } from '../../../pki/store.ts'
-import { checkCrlMatch } from '../../../preflight/certificates/crl-match.ts'
-import { checkPkiMatch } from '../../../preflight/certificates/pki-match.ts'
-import type { Session } from '../../../session/session.ts'
+import { refusedError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Problem } from '#engine/problem.ts'
+import { observeHosts } from '#observe/hosts.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { checkCrlMatch } from '#preflight/certificates/crl-match.ts'
+import { checkPkiMatch } from '#preflight/certificates/pki-match.ts'
+import type { Session } from '#session/session.ts'
 
 /** Returns the signs on the hosts that a `pki/` lacks their CA, certificates or revocations. */
 export type CheckFit = (store: PkiStore | undefined) => Promise<Problem[]>

@@ -1,5 +1,5 @@
-import { refusedError, type DeployError } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
+import { refusedError, type DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
 import type { Files } from '../files.ts'
 import type { Manifest } from '../format/stored.ts'
 import { entryText, includes, shortId, type Lineage } from '../history.ts'

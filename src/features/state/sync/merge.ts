@@ -1,8 +1,8 @@
-import { isSameCa, readCertificate, type Certificate } from '../../../pki/certificate.ts'
-import { leafPath } from '../../../pki/files.ts'
-import { leafKey, stateText, type Authority, type IssuedLeaf, type Revocation, type State } from '../../../pki/state.ts'
+import { mergePasswordHistories, passwordHistoryPath } from '#login/password-history.ts'
+import { isSameCa, readCertificate, type Certificate } from '#pki/certificate.ts'
+import { leafPath } from '#pki/files.ts'
+import { leafKey, stateText, type Authority, type IssuedLeaf, type Revocation, type State } from '#pki/state.ts'
 import { indexOf, indexPath, withoutOldIndexes, type Files } from '../files.ts'
-import { mergePasswordHistories, passwordHistoryPath } from '../../../login/password-history.ts'
 
 export interface Merged {
   files: Files

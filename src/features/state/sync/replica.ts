@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 
-import { DeployError, refusedError } from '../../../base/errors.ts'
+import { DeployError, refusedError } from '#base/errors.ts'
 import { digestsOf, newestRevision, type Files } from '../files.ts'
 import type { StateKey } from '../format/keyring.ts'
 import type { Manifest, Opened } from '../format/stored.ts'

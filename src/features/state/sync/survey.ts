@@ -1,4 +1,4 @@
-import { DeployError, exitCode } from '../../../base/errors.ts'
+import { DeployError, exitCode } from '#base/errors.ts'
 import { digestOf } from '../files.ts'
 import type { Opened } from '../format/stored.ts'
 import type { Vault } from '../format/vault.ts'

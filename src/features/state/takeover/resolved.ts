@@ -1,6 +1,6 @@
-import type { Cluster } from '../../../inventory/model.ts'
-import { examineInventory, refusal } from '../../../inventory/resolve.ts'
-import type { Raw } from '../../../editing/answers.ts'
+import type { Raw } from '#editing/answers.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { examineInventory, refusal } from '#inventory/resolve.ts'
 
 /** Checks the values of an inventory that is no file yet. Relative paths start beside `file`. */
 export function resolved(raw: Raw, file: string): Cluster {

@@ -1,13 +1,13 @@
-import { suggestAsIs } from '../../../base/suggest.ts'
+import type { ErrorJson } from '#base/errors.ts'
+import { suggestAsIs } from '#base/suggest.ts'
+import type { StatusSection } from '#session/status-section.ts'
+import type { Colors } from '#ui/colors.ts'
+import { table, type Cell, type Column } from '#ui/table.ts'
+import { cleanLine } from '#ui/text.ts'
+import { bytesText, countText, validityText } from '#ui/units.ts'
 import type { ClusterStatus } from '../model.ts'
-import type { ErrorJson } from '../../../base/errors.ts'
-import type { Colors } from '../../../ui/colors.ts'
 import { headline } from './status-headline.ts'
 import type { Shown } from './status-table.ts'
-import { table, type Cell, type Column } from '../../../ui/table.ts'
-import { cleanLine } from '../../../ui/text.ts'
-import { bytesText, countText, validityText } from '../../../ui/units.ts'
-import type { StatusSection } from '../../../session/status-section.ts'
 
 /** The result of `status` for one of several inventories. */
 export type ClusterAnswer = { inventory: string } & ({ status: ClusterStatus } | { error: ErrorJson })

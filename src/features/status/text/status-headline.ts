@@ -1,9 +1,9 @@
-import { suggest } from '../../../base/suggest.ts'
+import { suggest } from '#base/suggest.ts'
+import type { StatusSection } from '#session/status-section.ts'
+import type { Colors } from '#ui/colors.ts'
+import { cleanLine } from '#ui/text.ts'
+import { countText } from '#ui/units.ts'
 import type { ClusterStatus } from '../model.ts'
-import type { Colors } from '../../../ui/colors.ts'
-import { cleanLine } from '../../../ui/text.ts'
-import { countText } from '../../../ui/units.ts'
-import type { StatusSection } from '../../../session/status-section.ts'
 
 /** Describes the cluster in one line: healthy members, problems, and how many more failures it survives. */
 export function headline(status: ClusterStatus, colors: Colors, sections: readonly StatusSection[]): string {

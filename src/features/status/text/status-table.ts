@@ -1,8 +1,8 @@
+import type { Colors } from '#ui/colors.ts'
+import { table, type Cell, type Column } from '#ui/table.ts'
+import { cleanLine, widthOf } from '#ui/text.ts'
+import { bytesText, shortTimeText, validityText } from '#ui/units.ts'
 import type { ClusterStatus, Health, MemberStatus } from '../model.ts'
-import type { Colors } from '../../../ui/colors.ts'
-import { table, type Cell, type Column } from '../../../ui/table.ts'
-import { cleanLine, widthOf } from '../../../ui/text.ts'
-import { bytesText, shortTimeText, validityText } from '../../../ui/units.ts'
 
 interface MemberColumn extends Column {
   cell(member: MemberStatus, colors: Colors, now: string): Cell

@@ -1,14 +1,14 @@
-import { suggest } from '../../../base/suggest.ts'
+import { suggest } from '#base/suggest.ts'
+import { hashesText } from '#observe/integrity/hashes-text.ts'
+import { claimCaution, claimRemoval } from '#preflight/unfinished.ts'
+import type { StatusSection } from '#session/status-section.ts'
+import type { Colors } from '#ui/colors.ts'
+import { markedLine } from '#ui/marked-line.ts'
+import { adviceLines, cleanLine } from '#ui/text.ts'
+import { bytesText, countText, expiryText } from '#ui/units.ts'
 import type { ClusterStatus, MemberStatus } from '../model.ts'
-import type { Colors } from '../../../ui/colors.ts'
-import { hashesText } from '../../../observe/integrity/hashes-text.ts'
 import { headline } from './status-headline.ts'
 import { statusTable, type Shown } from './status-table.ts'
-import { adviceLines, cleanLine } from '../../../ui/text.ts'
-import { bytesText, countText, expiryText } from '../../../ui/units.ts'
-import { markedLine } from '../../../ui/marked-line.ts'
-import type { StatusSection } from '../../../session/status-section.ts'
-import { claimCaution, claimRemoval } from '../../../preflight/unfinished.ts'
 
 /** Formats the status: a headline, a table, then a line for each problem. */
 export function statusText(status: ClusterStatus, shown: Shown, sections: readonly StatusSection[]): string {

@@ -1,5 +1,5 @@
+import { shellFile } from '#base/shell-file.ts'
 import { loginLine, readingShell, remoteCommand, sudoCommand, type Escalation } from '../command.ts'
-import { shellFile } from '../../../base/shell-file.ts'
 
 /**
  * sudo may record its input and output (`log_input`, `log_output`), also on a central server. So private content goes

@@ -1,4 +1,4 @@
-import { DeployError, type Headline } from '../../../base/errors.ts'
+import { DeployError, type Headline } from '#base/errors.ts'
 import type { Attempt } from '../failures.ts'
 import type { Ending } from '../process.ts'
 

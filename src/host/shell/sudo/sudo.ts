@@ -1,12 +1,12 @@
-import { untilReady } from '../ready.ts'
-import { DeployError } from '../../../base/errors.ts'
-import { wrongPassword } from './refusal.ts'
-import { passwordFrame, type Beside } from './beside.ts'
-import type { Attempt } from '../failures.ts'
-import { printedPrompt, type Escalation } from '../command.ts'
+import { DeployError } from '#base/errors.ts'
 import type { Outcome, Turn } from '../../auth/first-tries.ts'
+import { printedPrompt, type Escalation } from '../command.ts'
+import type { Attempt } from '../failures.ts'
 import type { Limit } from '../limit.ts'
 import type { Process } from '../process.ts'
+import { untilReady } from '../ready.ts'
+import { passwordFrame, type Beside } from './beside.ts'
+import { wrongPassword } from './refusal.ts'
 
 type SudoPassword = Extract<Escalation, { kind: 'sudo-password' }>
 

@@ -1,15 +1,17 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { Readable } from 'node:stream'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { Secret } from '../../../../src/base/secret.ts'
-import { KvClient } from '../../../../src/etcd/kv/client.ts'
-import { Grpc } from '../../../../src/etcd/kv/grpc.ts'
-import { isInRange, prefixRange, type Write } from '../../../../src/etcd/kv/model.ts'
-import { BrokenMessage, encode, Message } from '../../../../src/etcd/kv/protobuf.ts'
-import { readingShell } from '../../../../src/host/shell/command.ts'
-import { dialThrough } from '../../../../src/host/shell/dial.ts'
-import type { Ending } from '../../../../src/host/shell/process.ts'
+
+import { Secret } from '#base/secret.ts'
+import { KvClient } from '#etcd/kv/client.ts'
+import { Grpc } from '#etcd/kv/grpc.ts'
+import { isInRange, prefixRange, type Write } from '#etcd/kv/model.ts'
+import { BrokenMessage, encode, Message } from '#etcd/kv/protobuf.ts'
+import { readingShell } from '#host/shell/command.ts'
+import { dialThrough } from '#host/shell/dial.ts'
+import type { Ending } from '#host/shell/process.ts'
 import { someReleases, startEtcd, type LocalEtcd } from './local-etcd.ts'
 
 const all = <T>(items: AsyncIterable<T>): Promise<T[]> => Readable.from(items).toArray()

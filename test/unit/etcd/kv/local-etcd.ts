@@ -5,8 +5,9 @@ import { connect, createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { KvClient } from '../../../../src/etcd/kv/client.ts'
-import { Grpc } from '../../../../src/etcd/kv/grpc.ts'
+
+import { KvClient } from '#etcd/kv/client.ts'
+import { Grpc } from '#etcd/kv/grpc.ts'
 import { mustRun } from '../../../lab/process.ts'
 import { cachedReleases } from '../../../lab/releases/prepare.ts'
 

@@ -1,11 +1,13 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
-import { movesOf, wishesOf, type AddressArguments } from '../../../../src/features/addresses/arguments.ts'
-import { DeployError } from '../../../../src/base/errors.ts'
+
+import { DeployError } from '#base/errors.ts'
+import { movesOf, wishesOf, type AddressArguments } from '#features/addresses/arguments.ts'
+import { endpoints } from '#inventory/move.ts'
 import { cluster } from '../../observe/samples.ts'
-import { endpoints } from '../../../../src/inventory/move.ts'
 
 const of = cluster({
   nodes: {

@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest'
-import type { Endpoints } from '../../../../src/inventory/model.ts'
-import { wished, type Move, type Wish } from '../../../../src/inventory/move.ts'
-import { moving } from '../../../../src/features/addresses/stages.ts'
-import { readRecovery } from '../../../../src/features/addresses/probe.ts'
-import { checkMoves } from '../../../../src/features/addresses/check-moves.ts'
-import { recoveryProblems } from '../../../../src/features/addresses/recovery-checks.ts'
-import type { ReachedHost, ObservedState } from '../../../../src/observe/state.ts'
-import { away, cluster, etcd, host } from '../../observe/samples.ts'
+
+import { checkMoves } from '#features/addresses/check-moves.ts'
+import { readRecovery } from '#features/addresses/probe.ts'
+import { recoveryProblems } from '#features/addresses/recovery-checks.ts'
+import { moving } from '#features/addresses/stages.ts'
+import type { Endpoints } from '#inventory/model.ts'
+import { wished, type Move, type Wish } from '#inventory/move.ts'
+import type { ReachedHost, ObservedState } from '#observe/state.ts'
 import { errorsOf } from '../../errors-of.ts'
+import { away, cluster, etcd, host } from '../../observe/samples.ts'
 
 const of = cluster()
 

@@ -1,12 +1,13 @@
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { beforeEach, expect, test } from 'vitest'
 
-import { editMoves } from '../../../../src/features/addresses/edit-inventory.ts'
-import type { RunEvent } from '../../../../src/engine/events.ts'
-import { loadInventory } from '../../../../src/inventory/load.ts'
-import type { Endpoints } from '../../../../src/inventory/model.ts'
+import type { RunEvent } from '#engine/events.ts'
+import { editMoves } from '#features/addresses/edit-inventory.ts'
+import { loadInventory } from '#inventory/load.ts'
+import type { Endpoints } from '#inventory/model.ts'
 
 let file: string
 let events: RunEvent[]

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { translationNames } from '../../../../src/features/addresses/redirect-rules.ts'
+
+import { translationNames } from '#features/addresses/redirect-rules.ts'
 import { cluster } from '../../observe/samples.ts'
 
 const of = cluster()

@@ -1,13 +1,14 @@
 import { describe, expect, test } from 'vitest'
-import { changeBackLine } from '../../../../src/features/addresses/change-line.ts'
-import { resumeMoves, wishesWhileMoving } from '../../../../src/features/addresses/resume.ts'
-import { movesOf, wishesOf, type AddressArguments } from '../../../../src/features/addresses/arguments.ts'
-import { DeployError } from '../../../../src/base/errors.ts'
-import type { OperationRecord } from '../../../../src/engine/operation.ts'
-import type { Cluster, Endpoints } from '../../../../src/inventory/model.ts'
+
+import { DeployError } from '#base/errors.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import { movesOf, wishesOf, type AddressArguments } from '#features/addresses/arguments.ts'
+import { changeBackLine } from '#features/addresses/change-line.ts'
+import { resumeMoves, wishesWhileMoving } from '#features/addresses/resume.ts'
+import type { Cluster, Endpoints } from '#inventory/model.ts'
+import { endpoints } from '#inventory/move.ts'
+import { movesRecorded } from '#session/operation/recorded-places.ts'
 import { cluster } from '../../observe/samples.ts'
-import { endpoints } from '../../../../src/inventory/move.ts'
-import { movesRecorded } from '../../../../src/session/operation/recorded-places.ts'
 
 const of = cluster()
 const subnet = '10.0.0.1=10.0.1.1,10.0.0.2=10.0.1.2'

@@ -1,6 +1,8 @@
 import { relative } from 'node:path'
+
 import { expect, test } from 'vitest'
-import { binariesOf } from '../../../../src/features/adoption/inventory/binaries-option.ts'
+
+import { binariesOf } from '#features/adoption/inventory/binaries-option.ts'
 
 const inventory = `${import.meta.dirname}/inventory.ts`
 

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { askForConsent, type ConsentOptions } from '../../../../src/features/adoption/differences/consent.ts'
-import type { Difference } from '../../../../src/features/adoption/differences/differences.ts'
-import type { RunEvent } from '../../../../src/engine/events.ts'
-import type { AskPerson } from '../../../../src/ui/ask.ts'
+
+import type { RunEvent } from '#engine/events.ts'
+import { askForConsent, type ConsentOptions } from '#features/adoption/differences/consent.ts'
+import type { Difference } from '#features/adoption/differences/differences.ts'
+import type { AskPerson } from '#ui/ask.ts'
 import { minimal, resolved } from '../../inventory/samples.ts'
 
 const account: Difference = { member: 'node1', subject: 'account', now: 'root:root', after: 'etcd:etcd' }

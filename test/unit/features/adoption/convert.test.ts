@@ -1,21 +1,22 @@
 import { expect, test, vi } from 'vitest'
-import { convert } from '../../../../src/features/adoption/conversion/convert.ts'
-import { asMember } from '../../../../src/found/as-member.ts'
-import { findEtcd } from '../../../../src/found/find-etcd.ts'
-import { observeMembers } from '../../../../src/found/observe-members.ts'
-import { withSession, type Session } from '../../../../src/session/session.ts'
+
+import { convert } from '#features/adoption/conversion/convert.ts'
+import { importCertificates, withKey } from '#features/adoption/conversion/import-certificates.ts'
+import { asMember } from '#found/as-member.ts'
+import { findEtcd } from '#found/find-etcd.ts'
+import { observeMembers } from '#found/observe-members.ts'
+import { lend } from '#login/lend.ts'
+import type { ObservedEtcd } from '#observe/state.ts'
+import { withSession, type Session } from '#session/session.ts'
 import { etcd, host } from '../../observe/samples.ts'
 import { compared, newCa, started, tlsFiles, usualFlags } from './compared.ts'
-import { importCertificates, withKey } from '../../../../src/features/adoption/conversion/import-certificates.ts'
-import type { ObservedEtcd } from '../../../../src/observe/state.ts'
-import { lend } from '../../../../src/login/lend.ts'
 
-vi.mock('../../../../src/features/adoption/conversion/import-certificates.ts')
-vi.mock('../../../../src/login/lend.ts')
-vi.mock('../../../../src/session/stages/same-data.ts', () => ({ checkSameData: () => [] }))
-vi.mock('../../../../src/session/session.ts')
-vi.mock('../../../../src/found/find-etcd.ts')
-vi.mock('../../../../src/found/observe-members.ts')
+vi.mock('#features/adoption/conversion/import-certificates.ts')
+vi.mock('#login/lend.ts')
+vi.mock('#session/stages/same-data.ts', () => ({ checkSameData: () => [] }))
+vi.mock('#session/session.ts')
+vi.mock('#found/find-etcd.ts')
+vi.mock('#found/observe-members.ts')
 
 const ca = await newCa('found')
 const files = await tlsFiles(ca, ['10.0.0.1', '127.0.0.1'])

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest'
-import { confirmReplacement } from '../../../../src/features/adoption/replacement.ts'
-import type { Session } from '../../../../src/session/session.ts'
+
+import { confirmReplacement } from '#features/adoption/replacement.ts'
+import type { Session } from '#session/session.ts'
 import { compared, started, usualFlags } from './compared.ts'
 
 /** s2 is dead, and SSH knows it as `address`. */

@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { differenceLines } from '../../../../src/features/adoption/differences/difference-lines.ts'
-import { obstaclesTo } from '../../../../src/features/adoption/obstacles/obstacles.ts'
-import type { FoundProcess } from '../../../../src/found/processes.ts'
-import { makeCrl } from '../../../../src/pki/revocation/crl.ts'
+
+import { differenceLines } from '#features/adoption/differences/difference-lines.ts'
+import { obstaclesTo } from '#features/adoption/obstacles/obstacles.ts'
+import type { FoundProcess } from '#found/processes.ts'
+import { makeCrl } from '#pki/revocation/crl.ts'
 import { compared, newCa, started, tlsFiles, usualFlags } from './compared.ts'
 import { found, survey } from './samples.ts'
 

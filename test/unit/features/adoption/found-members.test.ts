@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { obstaclesOf } from '../../../../src/features/adoption/survey/found-members.ts'
-import { confirmReplacement } from '../../../../src/features/adoption/replacement.ts'
-import type { FoundMembers } from '../../../../src/features/adoption/during-adoption.ts'
-import type { Session } from '../../../../src/session/session.ts'
+
+import type { FoundMembers } from '#features/adoption/during-adoption.ts'
+import { confirmReplacement } from '#features/adoption/replacement.ts'
+import { obstaclesOf } from '#features/adoption/survey/found-members.ts'
+import type { Session } from '#session/session.ts'
 import { compared, newCa, started, tlsFiles, usualFlags } from './compared.ts'
 import { found } from './samples.ts'
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { hostNotes, hostObstacles } from '../../../../src/features/adoption/obstacles/host-obstacles.ts'
-import type { FoundEtcd } from '../../../../src/found/etcd.ts'
+
+import { hostNotes, hostObstacles } from '#features/adoption/obstacles/host-obstacles.ts'
+import type { FoundEtcd } from '#found/etcd.ts'
 import { found, survey } from './samples.ts'
 
 const unit = { kind: 'unit', name: 'etcd.service', isPackaged: false, isEnabled: false } as const

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { inventoryOf, inventoryText } from '../../../../src/features/adoption/inventory/inventory-of.ts'
+
+import { inventoryOf, inventoryText } from '#features/adoption/inventory/inventory-of.ts'
 import { resolved } from '../../inventory/samples.ts'
 import { found, survey } from './samples.ts'
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { obstaclesTo } from '../../../../src/features/adoption/obstacles/obstacles.ts'
-import type { Survey, SurveyedMember } from '../../../../src/features/adoption/survey/survey.ts'
+
+import { obstaclesTo } from '#features/adoption/obstacles/obstacles.ts'
+import type { Survey, SurveyedMember } from '#features/adoption/survey/survey.ts'
 import { found, survey } from './samples.ts'
 
 function messages(of: Survey): string[] {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { checkLines, differencesIn } from '../../../../src/features/adoption/conversion/outside-view.ts'
-import type { FoundMember } from '../../../../src/etcd/found-member.ts'
+
+import type { FoundMember } from '#etcd/found-member.ts'
+import { checkLines, differencesIn } from '#features/adoption/conversion/outside-view.ts'
 
 const member: FoundMember = {
   pid: '7',

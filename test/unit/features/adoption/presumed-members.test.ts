@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { presumedMembers } from '../../../../src/features/adoption/survey/presumed-members.ts'
+
+import { presumedMembers } from '#features/adoption/survey/presumed-members.ts'
 import { found } from './samples.ts'
 
 test('lists the running members with their IDs, and those that only the settings name', () => {

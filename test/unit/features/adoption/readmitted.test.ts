@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { confirmReadmitted } from '../../../../src/features/adoption/revert/readmitted.ts'
+
+import { confirmReadmitted } from '#features/adoption/revert/readmitted.ts'
 
 const declining = { confirm: () => Promise.resolve(false) }
 const revoked = [{ serial: '11' }, { serial: '22' }]

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { adoptJson, reportLines } from '../../../../src/features/adoption/report.ts'
+
+import { adoptJson, reportLines } from '#features/adoption/report.ts'
 import { found, survey } from './samples.ts'
 
 test.each([

@@ -1,5 +1,5 @@
-import type { Survey, SurveyedMember } from '../../../../src/features/adoption/survey/survey.ts'
-import type { FoundEtcd } from '../../../../src/found/etcd.ts'
+import type { Survey, SurveyedMember } from '#features/adoption/survey/survey.ts'
+import type { FoundEtcd } from '#found/etcd.ts'
 
 /** A member without TLS, as a guide leaves it. */
 export function found(

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
-import { clientRequest } from '../../../../src/desired/client-certificate.ts'
-import { clientLogin } from '../../../../src/features/auth/api.ts'
-import { lockedOut } from '../../../../src/features/auth/switch/locked-out.ts'
-import { clientSettings } from '../../../../src/features/clients/endpoints/client-settings.ts'
-import type { AuthOptions } from '../../../../src/inventory/define.ts'
+
+import { clientRequest } from '#desired/client-certificate.ts'
+import { clientLogin } from '#features/auth/api.ts'
+import { lockedOut } from '#features/auth/switch/locked-out.ts'
+import { clientSettings } from '#features/clients/endpoints/client-settings.ts'
+import type { AuthOptions } from '#inventory/define.ts'
 import { cluster } from '../../observe/samples.ts'
 import { authOf } from './samples.ts'
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { permissionText } from '../../../../src/features/auth/users/permissions.ts'
-import { parseAuth } from '../../../../src/features/auth/users/read.ts'
+
+import { permissionText } from '#features/auth/users/permissions.ts'
+import { parseAuth } from '#features/auth/users/read.ts'
 
 const header = '{"header":{"cluster_id":14841639068965178418,"revision":1}'
 

@@ -1,12 +1,13 @@
 import { compareSync, hashSync } from 'bcryptjs'
 import { expect, test } from 'vitest'
-import { usageError } from '../../../../src/base/errors.ts'
-import { Secret } from '../../../../src/base/secret.ts'
-import type { AuthStore } from '../../../../src/etcd/snapshot/auth-store.ts'
-import { decideUsers, type Knowledge } from '../../../../src/features/auth/restored/decide.ts'
-import { matches } from '../../../../src/features/auth/restored/hashes.ts'
-import { passwordProblems } from '../../../../src/features/auth/restored/users.ts'
-import type { Password } from '../../../../src/features/auth/users/passwords.ts'
+
+import { usageError } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
+import type { AuthStore } from '#etcd/snapshot/auth-store.ts'
+import { decideUsers, type Knowledge } from '#features/auth/restored/decide.ts'
+import { matches } from '#features/auth/restored/hashes.ts'
+import { passwordProblems } from '#features/auth/restored/users.ts'
+import type { Password } from '#features/auth/users/passwords.ts'
 import { authOf } from './samples.ts'
 
 const hashes = { old: hashSync('old', 4), new: hashSync('new', 4) }

@@ -1,7 +1,7 @@
-import type { FoundAuth } from '../../../../src/features/auth/users/read.ts'
-import { permissionsOf } from '../../../../src/features/auth/users/permissions.ts'
-import type { AuthOptions, RoleOptions } from '../../../../src/inventory/define.ts'
-import type { Auth } from '../../../../src/inventory/model.ts'
+import { permissionsOf } from '#features/auth/users/permissions.ts'
+import type { FoundAuth } from '#features/auth/users/read.ts'
+import type { AuthOptions, RoleOptions } from '#inventory/define.ts'
+import type { Auth } from '#inventory/model.ts'
 import { minimal, resolved } from '../../inventory/samples.ts'
 
 export function authOf(options: AuthOptions): Auth {

@@ -1,21 +1,23 @@
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { usageError } from '../../../../src/base/errors.ts'
-import { Secret } from '../../../../src/base/secret.ts'
-import { isNewCluster, noteNewCluster } from '../../../../src/features/auth/new-cluster.ts'
-import { makeTokenKey, tokenAdditions } from '../../../../src/features/auth/tokens/token-key.ts'
-import { comparePasswords, recordedHashes, recordingPasswords } from '../../../../src/features/auth/users/passwords.ts'
-import type { ObservedState } from '../../../../src/observe/state.ts'
-import type { PkiStore } from '../../../../src/pki/store.ts'
-import type { Preparing } from '../../../../src/session/inside-etcd.ts'
+
+import { usageError } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
+import { isNewCluster, noteNewCluster } from '#features/auth/new-cluster.ts'
+import { makeTokenKey, tokenAdditions } from '#features/auth/tokens/token-key.ts'
+import { comparePasswords, recordedHashes, recordingPasswords } from '#features/auth/users/passwords.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { PkiStore } from '#pki/store.ts'
+import type { Preparing } from '#session/inside-etcd.ts'
 import { cluster, host } from '../../observe/samples.ts'
 import { authOf } from './samples.ts'
 
 let store: PkiStore
 beforeEach(() => {
-  store = { folder: mkdtempSync(join(tmpdir(), 'auth-')), formed: { token: 'one' } } as PkiStore
+  store = { folder: mkdtempSync(join(tmpdir(), 'auth-')), records: { formed: { token: 'one' } } } as PkiStore
 })
 afterEach(() => rmSync(store.folder, { recursive: true }))
 

@@ -1,4 +1,4 @@
-import type { BackupDisk, BackupJson } from '../../../../src/features/past/backups/backup-model.ts'
+import type { BackupDisk, BackupJson } from '#features/past/backups/backup-model.ts'
 
 /** A good backup of node2 on node1. */
 export function backupAt(time: string, parts: Partial<BackupJson> = {}): BackupJson {

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../../src/deployed/layout.ts'
-import { makeLeaf } from '../../../../src/pki/leaf.ts'
-import type { Certificate } from '../../../../src/pki/certificate.ts'
-import type { ObservedWire } from '../../../../src/observe/network/tls-endpoints.ts'
-import { leafRequest, notBefore, sampleCa } from '../../pki/samples.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import type { ObservedWire } from '#observe/network/tls-endpoints.ts'
+import type { Certificate } from '#pki/certificate.ts'
+import { makeLeaf } from '#pki/leaf.ts'
 import { cluster, host, reading } from '../../observe/samples.ts'
+import { leafRequest, notBefore, sampleCa } from '../../pki/samples.ts'
 import { statusOf } from '../status/with-sections.ts'
 
 const secured = cluster({ tls: { mode: 'mutual' } })

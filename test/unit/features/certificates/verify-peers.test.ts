@@ -1,12 +1,14 @@
 import { once } from 'node:events'
 import { createServer } from 'node:https'
 import { connect, type AddressInfo } from 'node:net'
+
 import { expect, onTestFinished, test } from 'vitest'
-import { provePeers } from '../../../../src/features/certificates/verify-peers.ts'
-import type { Connection, Host } from '../../../../src/host/host.ts'
-import { sansOf } from '../../../../src/pki/sans.ts'
-import { leafRequest } from '../../pki/samples.ts'
+
+import { provePeers } from '#features/certificates/verify-peers.ts'
+import type { Connection, Host } from '#host/host.ts'
+import { sansOf } from '#pki/sans.ts'
 import { cluster } from '../../observe/samples.ts'
+import { leafRequest } from '../../pki/samples.ts'
 import { madePki, site } from './certs/run.ts'
 
 const dayMs = 86_400_000

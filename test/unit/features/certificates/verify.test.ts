@@ -1,15 +1,15 @@
 import { expect, test, vi } from 'vitest'
 
-import { provePeers } from '../../../../src/features/certificates/verify-peers.ts'
-import { proveServed } from '../../../../src/features/certificates/verify-served.ts'
-import { proveCertificates } from '../../../../src/features/certificates/verify.ts'
-import { runStages } from '../../../../src/session/stages/run-stages.ts'
-import type { Session } from '../../../../src/session/session.ts'
-import type { PkiStore } from '../../../../src/pki/store.ts'
+import { provePeers } from '#features/certificates/verify-peers.ts'
+import { proveServed } from '#features/certificates/verify-served.ts'
+import { proveCertificates } from '#features/certificates/verify.ts'
+import type { PkiStore } from '#pki/store.ts'
+import type { Session } from '#session/session.ts'
+import { runStages } from '#session/stages/run-stages.ts'
 
-vi.mock('../../../../src/features/certificates/verify-served.ts')
-vi.mock('../../../../src/features/certificates/verify-peers.ts')
-vi.mock('../../../../src/session/stages/run-stages.ts')
+vi.mock('#features/certificates/verify-served.ts')
+vi.mock('#features/certificates/verify-peers.ts')
+vi.mock('#session/stages/run-stages.ts')
 
 test('a member that still serves its previous certificate at a pause is restarted as part of the paused operation', async () => {
   const stale = [{ host: 'node1', use: 'server', serial: 'A1', desired: 'B2' } as const]

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { memberDisk } from '../../../../src/features/check/disks.ts'
-import { readSlowDisks } from '../../../../src/features/status/slow-disks.ts'
-import { p99Ms, slowOperations } from '../../../../src/observe/disk/latency.ts'
-import { slowDisk } from '../../../../src/preflight/slow-disk.ts'
+
+import { memberDisk } from '#features/check/disks.ts'
+import { readSlowDisks } from '#features/status/slow-disks.ts'
+import { p99Ms, slowOperations } from '#observe/disk/latency.ts'
+import { slowDisk } from '#preflight/slow-disk.ts'
 import { cluster, metrics } from '../../observe/samples.ts'
 import { disk, hardware } from './samples.ts'
 

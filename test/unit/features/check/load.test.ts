@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { loadProblems, loadResult } from '../../../../src/features/check/load.ts'
+
+import { loadProblems, loadResult } from '#features/check/load.ts'
 import { cluster, etcd, host, reading, stopped } from '../../observe/samples.ts'
 
 const of = cluster({ settings: { 'quota-backend-bytes': '8GiB' } })

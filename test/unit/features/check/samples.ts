@@ -1,5 +1,5 @@
-import { parseMetrics, type DiskHistograms } from '../../../../src/etcd/metrics.ts'
-import type { Hardware } from '../../../../src/observe/disk/hardware.ts'
+import { parseMetrics, type DiskHistograms } from '#etcd/metrics.ts'
+import type { Hardware } from '#observe/disk/hardware.ts'
 
 /** Parses the page of a member. Each argument has the numbers of writes by their milliseconds. */
 export function disk(fsync: Record<number, number>, commit: Record<number, number> = { 2: 100 }): DiskHistograms {

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { unifiedDiff } from '../../../../src/desired/unified-diff.ts'
-import { noColors } from '../../../../src/ui/colors.ts'
-import { briefPlanText, planJson, planText } from '../../../../src/features/cluster/plan-text.ts'
+
+import { unifiedDiff } from '#desired/unified-diff.ts'
+import { briefPlanText, planJson, planText } from '#features/cluster/plan-text.ts'
+import { noColors } from '#ui/colors.ts'
 
 const hosts = ['node1', 'node2', 'node3']
 const common = ['DATA_DIR=/var/lib/etcd', 'QUOTA=8', 'RETENTION=1h', 'MODE=periodic', 'LOG=warn', 'TIMEOUT=1000']

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { startTargets } from '../../../../src/features/cluster/start.ts'
+
+import { startTargets } from '#features/cluster/start.ts'
 import { cluster, host, stopped } from '../../observe/samples.ts'
 
 const of = cluster()

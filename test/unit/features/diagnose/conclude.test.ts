@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs'
+
 import { expect, test } from 'vitest'
-import { causes } from '../../../../src/features/diagnose/causes/all.ts'
-import { conclude, exitCodeOf } from '../../../../src/features/diagnose/conclude.ts'
-import type { HostRecord, LogEvent, Recording } from '../../../../src/features/diagnose/recording.ts'
+
+import { causes } from '#features/diagnose/causes/all.ts'
+import { conclude, exitCodeOf } from '#features/diagnose/conclude.ts'
+import type { HostRecord, LogEvent, Recording } from '#features/diagnose/recording.ts'
 import { found, recorded } from './recorded.ts'
 
 // What the lab cannot provoke, or only in hours, is added to the recording of an idle cluster.

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import { conclude, exitCodeOf } from '../../../../src/features/diagnose/conclude.ts'
-import { diagnosisText } from '../../../../src/features/diagnose/text.ts'
-import { noColors } from '../../../../src/ui/colors.ts'
+
+import { conclude, exitCodeOf } from '#features/diagnose/conclude.ts'
+import { diagnosisText } from '#features/diagnose/text.ts'
+import { noColors } from '#ui/colors.ts'
 import { incidents } from '../../../incidents/all.ts'
 import { found, recorded } from './recorded.ts'
 

@@ -1,9 +1,11 @@
 import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterAll, expect, test } from 'vitest'
-import { periodOf } from '../../../../src/features/diagnose/command.ts'
-import { readRecording, refuseTarget } from '../../../../src/features/diagnose/recording-file.ts'
+
+import { periodOf } from '#features/diagnose/command.ts'
+import { readRecording, refuseTarget } from '#features/diagnose/recording-file.ts'
 import { recorded, recordingFile } from './recorded.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'diagnose-'))

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest'
-import { encode, type Field } from '../../../../src/etcd/kv/protobuf.ts'
-import { eventsInLine } from '../../../../src/features/diagnose/collect/log-lines.ts'
-import { prefixOf, withoutNames } from '../../../../src/features/diagnose/collect/prefix.ts'
-import { addressIn } from '../../../../src/features/diagnose/collect/sockets.ts'
-import { eventsInEntry } from '../../../../src/features/diagnose/collect/system-lines.ts'
-import { writesIn } from '../../../../src/features/diagnose/collect/wal.ts'
+
+import { encode, type Field } from '#etcd/kv/protobuf.ts'
+import { eventsInLine } from '#features/diagnose/collect/log-lines.ts'
+import { prefixOf, withoutNames } from '#features/diagnose/collect/prefix.ts'
+import { addressIn } from '#features/diagnose/collect/sockets.ts'
+import { eventsInEntry } from '#features/diagnose/collect/system-lines.ts'
+import { writesIn } from '#features/diagnose/collect/wal.ts'
 
 test.each([
   ['/invoices/drafts/2026/1', '/invoices/drafts/'],

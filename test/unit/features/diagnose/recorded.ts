@@ -1,7 +1,8 @@
 import { join } from 'node:path'
-import { conclude } from '../../../../src/features/diagnose/conclude.ts'
-import { readRecording } from '../../../../src/features/diagnose/recording-file.ts'
-import type { Recording } from '../../../../src/features/diagnose/recording.ts'
+
+import { conclude } from '#features/diagnose/conclude.ts'
+import { readRecording } from '#features/diagnose/recording-file.ts'
+import type { Recording } from '#features/diagnose/recording.ts'
 
 export function recordingFile(name: string): string {
   return join(import.meta.dirname, '../../../incidents/recordings', `${name}.recording`)

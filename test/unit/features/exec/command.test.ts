@@ -1,9 +1,10 @@
 import { beforeEach, expect, test, vi } from 'vitest'
-import { journalWords } from '../../../../src/features/exec/logs/command.ts'
-import { connectAll } from '../../../../src/host/connect.ts'
+
+import { journalWords } from '#features/exec/logs/command.ts'
+import { connectAll } from '#host/connect.ts'
 import { inventoryFile, localHost, switchedOff, toldBy, type Targets } from '../../cli/local-hosts.ts'
 
-vi.mock('../../../../src/host/connect.ts')
+vi.mock('#host/connect.ts')
 
 let connectedTo: Targets = new Map()
 let connecting: AbortSignal

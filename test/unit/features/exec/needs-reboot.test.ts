@@ -1,8 +1,10 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+
 import { expect, test } from 'vitest'
-import { shellFile } from '../../../../src/base/shell-file.ts'
+
+import { shellFile } from '#base/shell-file.ts'
 import { temporaryFolder } from '../../pki/openssl.ts'
 
 const script = shellFile(import.meta.url, '../../../../src/features/exec/needs-reboot.sh')

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest'
-import { checkAllHealthy } from '../../../../src/features/exec/all-healthy.ts'
-import { hostsLeft } from '../../../../src/features/exec/marks.ts'
-import type { Job } from '../../../../src/features/exec/rolling-job.ts'
-import { checkSameJob } from '../../../../src/features/exec/rolling.ts'
-import { withAnswer } from '../../../../src/observe/probe/answers.ts'
-import { beginOperation } from '../../../../src/session/operation/record.ts'
+
+import { checkAllHealthy } from '#features/exec/all-healthy.ts'
+import { hostsLeft } from '#features/exec/marks.ts'
+import type { Job } from '#features/exec/rolling-job.ts'
+import { checkSameJob } from '#features/exec/rolling.ts'
+import { withAnswer } from '#observe/probe/answers.ts'
+import { beginOperation } from '#session/operation/record.ts'
 import { toldBy } from '../../cli/local-hosts.ts'
 import { cluster, reading, stopped } from '../../observe/samples.ts'
 

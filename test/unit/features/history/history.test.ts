@@ -1,16 +1,17 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+
 import { describe, expect, onTestFinished, test } from 'vitest'
 
-import { shellFile } from '../../../../src/base/shell-file.ts'
-import { commandLine } from '../../../../src/features/history/command-line.ts'
-import { mergeHistories } from '../../../../src/features/history/merge.ts'
-import { historyRecorder } from '../../../../src/features/history/recorder.ts'
-import type { Connection, Host, Locked, Script } from '../../../../src/host/host.ts'
-import { takeLock } from '../../../../src/host/shell/lock.ts'
-import { runBlocks } from '../../../../src/host/shell/run.ts'
-import type { Cluster } from '../../../../src/inventory/model.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { commandLine } from '#features/history/command-line.ts'
+import { mergeHistories } from '#features/history/merge.ts'
+import { historyRecorder } from '#features/history/recorder.ts'
+import type { Connection, Host, Locked, Script } from '#host/host.ts'
+import { takeLock } from '#host/shell/lock.ts'
+import { runBlocks } from '#host/shell/run.ts'
+import type { Cluster } from '#inventory/model.ts'
 import { interpreters, localShell, runOptions } from '../../host/local-shell.ts'
 
 test.each([

@@ -9,9 +9,11 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { Journal } from '../../../../src/features/journal/api.ts'
-import { mostRevisionsBehind, replayJournal } from '../../../../src/features/journal/api.ts'
+
+import type { Journal } from '#features/journal/api.ts'
+import { mostRevisionsBehind, replayJournal } from '#features/journal/api.ts'
 import { someReleases, startEtcd, type LocalEtcd } from '../../etcd/kv/local-etcd.ts'
 import { putPrograms } from '../../steps/local-script.ts'
 import { localHost } from './local-host.ts'

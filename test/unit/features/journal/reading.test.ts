@@ -1,8 +1,9 @@
 import { expect, test, vi } from 'vitest'
-import { journalInFiles, openJournals } from '../../../../src/features/journal/api.ts'
-import { eventsIn } from '../../../../src/features/journal/read/contents.ts'
-import type { Script } from '../../../../src/host/host.ts'
-import type { Session } from '../../../../src/session/session.ts'
+
+import { journalInFiles, openJournals } from '#features/journal/api.ts'
+import { eventsIn } from '#features/journal/read/contents.ts'
+import type { Script } from '#host/host.ts'
+import type { Session } from '#session/session.ts'
 
 const savedS = 1_800_000_000
 

@@ -1,6 +1,8 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+
 import { expect, onTestFinished, test } from 'vitest'
-import { shellFile } from '../../../../src/base/shell-file.ts'
+
+import { shellFile } from '#base/shell-file.ts'
 import { runHere, temporaryFolder } from '../../steps/local-script.ts'
 
 const functions = [

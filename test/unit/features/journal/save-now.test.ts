@@ -1,7 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
-import { shellFile } from '../../../../src/base/shell-file.ts'
+
+import { shellFile } from '#base/shell-file.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../steps/local-script.ts'
 
 const text = shellFile(import.meta.url, '../../../../src/features/journal/save-now.sh')

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { restorableSpans } from '../../../../src/features/journal/api.ts'
-import { parseListing } from '../../../../src/features/journal/read/on-hosts.ts'
-import { journalSection } from '../../../../src/features/journal/status.ts'
-import { noColors } from '../../../../src/ui/colors.ts'
+
+import { restorableSpans } from '#features/journal/api.ts'
+import { parseListing } from '#features/journal/read/on-hosts.ts'
+import { journalSection } from '#features/journal/status.ts'
+import { noColors } from '#ui/colors.ts'
 import { cluster, host, reading } from '../../observe/samples.ts'
 import { backupAt } from '../backups/samples.ts'
 import { statusOf, statusText } from '../status/with-sections.ts'

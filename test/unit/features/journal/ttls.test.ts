@@ -1,10 +1,12 @@
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { KvClient } from '../../../../src/etcd/kv/client.ts'
-import type { KeyEvent } from '../../../../src/etcd/kv/model.ts'
-import { leaseTtlsOf } from '../../../../src/etcd/snapshot/continued-file.ts'
-import { replayJournal, type TtlSources } from '../../../../src/features/journal/api.ts'
-import { LeaseUses, ttlGuesser } from '../../../../src/features/journal/leases.ts'
+
+import type { KvClient } from '#etcd/kv/client.ts'
+import type { KeyEvent } from '#etcd/kv/model.ts'
+import { leaseTtlsOf } from '#etcd/snapshot/continued-file.ts'
+import { replayJournal, type TtlSources } from '#features/journal/api.ts'
+import { LeaseUses, ttlGuesser } from '#features/journal/leases.ts'
 import { someReleases, startEtcd, type LocalEtcd } from '../../etcd/kv/local-etcd.ts'
 import { localHost } from './local-host.ts'
 

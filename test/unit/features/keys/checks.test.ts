@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
-import { baseFor } from '../../../../src/features/past/moments.ts'
-import { checkRoom, limitsOf } from '../../../../src/features/keys/restore/checks.ts'
-import { requestOf, resumes } from '../../../../src/features/keys/restore/request.ts'
-import type { Header } from '../../../../src/features/keys/restore/undo-file.ts'
-import type { ObservedState } from '../../../../src/observe/state.ts'
+
+import { checkRoom, limitsOf } from '#features/keys/restore/checks.ts'
+import { requestOf, resumes } from '#features/keys/restore/request.ts'
+import type { Header } from '#features/keys/restore/undo-file.ts'
+import { baseFor } from '#features/past/moments.ts'
+import type { ObservedState } from '#observe/state.ts'
 import { toldBy } from '../../cli/local-hosts.ts'
 
 function members(...all: { environment?: object; errors?: string[]; inUse?: number }[]): ObservedState {

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
-import { KvError } from '../../../../src/etcd/kv/errors.ts'
-import type { KeyEvent } from '../../../../src/etcd/kv/model.ts'
-import { changesIn, mostTelling, withBursts } from '../../../../src/features/keys/log/changes.ts'
-import { changeJson } from '../../../../src/features/keys/log/command.ts'
-import { readEvents } from '../../../../src/features/keys/log/read.ts'
-import { logText } from '../../../../src/features/keys/log/text.ts'
-import { colorsOf } from '../../../../src/ui/colors.ts'
+
+import { KvError } from '#etcd/kv/errors.ts'
+import type { KeyEvent } from '#etcd/kv/model.ts'
+import { changesIn, mostTelling, withBursts } from '#features/keys/log/changes.ts'
+import { changeJson } from '#features/keys/log/command.ts'
+import { readEvents } from '#features/keys/log/read.ts'
+import { logText } from '#features/keys/log/text.ts'
+import { colorsOf } from '#ui/colors.ts'
 
 function event(modRevision: number, type: KeyEvent['type'], key: string, version = 2): KeyEvent {
   return { type, key: Buffer.from(key), value: Buffer.of(), modRevision, createRevision: 1, version, lease: 0n }

@@ -1,10 +1,11 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { encode } from '../../../../src/etcd/kv/protobuf.ts'
-import { keyFromText, keyText, valueText } from '../../../../src/features/keys/key-text.ts'
-import { kubernetesObject } from '../../../../src/features/keys/kubernetes/label.ts'
-import { storedObject } from '../../../../src/features/keys/kubernetes/stored.ts'
-import { selectionOf } from '../../../../src/features/keys/selection.ts'
+
+import { encode } from '#etcd/kv/protobuf.ts'
+import { keyFromText, keyText, valueText } from '#features/keys/key-text.ts'
+import { kubernetesObject } from '#features/keys/kubernetes/label.ts'
+import { storedObject } from '#features/keys/kubernetes/stored.ts'
+import { selectionOf } from '#features/keys/selection.ts'
 
 const tricky = fc.constantFrom('\\', 'x', '41', ' ', '\n', '\x1b', '\u009b', '\u202e', 'ä', '\ufeff', '\u00a0')
 const bytes = fc

@@ -1,18 +1,19 @@
 import { readdirSync, statSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
 
-import { isExpiring } from '../../../../src/desired/renewal.ts'
-import { inLastThird } from '../../../../src/features/certificates/rotate/expiring.ts'
-import type { Inventory } from '../../../../src/inventory/define.ts'
-import type { Cluster } from '../../../../src/inventory/model.ts'
-import { examineInventory } from '../../../../src/inventory/resolve.ts'
-import type { Certificate } from '../../../../src/pki/certificate.ts'
-import { createPki } from '../../../../src/pki/open.ts'
-import { isDue } from '../../../../src/pki/reissue.ts'
-import type { PkiStore } from '../../../../src/pki/store.ts'
-import { appliedCluster, describeSame, recordApplied } from '../../../../src/session/applied.ts'
+import { isExpiring } from '#desired/renewal.ts'
+import { inLastThird } from '#features/certificates/rotate/expiring.ts'
+import type { Inventory } from '#inventory/define.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { examineInventory } from '#inventory/resolve.ts'
+import type { Certificate } from '#pki/certificate.ts'
+import { createPki } from '#pki/open.ts'
+import { isDue } from '#pki/reissue.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { appliedCluster, describeSame, recordApplied } from '#session/applied.ts'
 import { temporaryFolder } from '../../pki/openssl.ts'
 
 const nodes = { a: { address: '10.0.0.1' }, b: { address: '10.0.0.2' }, c: { address: '10.0.0.3' } }
@@ -26,8 +27,8 @@ function clusterOf(keys: Partial<Inventory> = {}): Cluster {
 
 async function formed(cluster = clusterOf()): Promise<PkiStore> {
   const store = await createPki(join(temporaryFolder(), 'pki'), 'prod', cluster.tls, new Date())
-  await store.rememberFormed({ clusterId: 'c1', token: 't', formedAt: new Date() })
-  await store.recordMembers(cluster.nodes)
+  await store.records.rememberFormed({ clusterId: 'c1', token: 't', formedAt: new Date() })
+  await store.records.recordMembers(cluster.nodes)
   await recordApplied(store, cluster)
   return store
 }
@@ -86,7 +87,7 @@ test('a run on some of the members keeps the record', async () => {
 
 test.each([
   ['damaged', (store: PkiStore) => writeFile(join(store.folder, 'applied.json'), '{')],
-  ['of other members', (store: PkiStore) => store.recordMembers(clusterOf().nodes.slice(0, 2))],
+  ['of other members', (store: PkiStore) => store.records.recordMembers(clusterOf().nodes.slice(0, 2))],
 ])('a record that is %s is ignored, and so are new nodes', async (_, spoil) => {
   const store = await formed()
   await spoil(store)

@@ -1,10 +1,11 @@
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
 
-import { layoutOf } from '../../../../src/deployed/layout.ts'
-import { dueForRenewal } from '../../../../src/features/certificates/rotate/expiring.ts'
-import { makeLeaf } from '../../../../src/pki/leaf.ts'
-import { createPki } from '../../../../src/pki/open.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { dueForRenewal } from '#features/certificates/rotate/expiring.ts'
+import { makeLeaf } from '#pki/leaf.ts'
+import { createPki } from '#pki/open.ts'
 import { cluster, host, reading } from '../../observe/samples.ts'
 import { temporaryFolder } from '../../pki/openssl.ts'
 import { leafRequest, sampleCa } from '../../pki/samples.ts'

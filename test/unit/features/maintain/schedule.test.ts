@@ -1,17 +1,12 @@
 import { execFileSync, spawnSync } from 'node:child_process'
+
 import { afterEach, describe, expect, test, vi } from 'vitest'
 
-import type { DeployErrors } from '../../../../src/base/errors.ts'
-import {
-  intervalFor,
-  intervals,
-  intervalText,
-  isTooSlow,
-  secondsOf,
-} from '../../../../src/features/maintain/interval.ts'
-import { nextRecord } from '../../../../src/features/maintain/last-run.ts'
-import { cronLine, serviceText, timerText, type Job } from '../../../../src/features/maintain/timer/job.ts'
-import { outcomeOf } from '../../../../src/features/maintain/timer/trial.ts'
+import type { DeployErrors } from '#base/errors.ts'
+import { intervalFor, intervals, intervalText, isTooSlow, secondsOf } from '#features/maintain/interval.ts'
+import { nextRecord } from '#features/maintain/last-run.ts'
+import { cronLine, serviceText, timerText, type Job } from '#features/maintain/timer/job.ts'
+import { outcomeOf } from '#features/maintain/timer/trial.ts'
 
 test.each([
   [null, '1d'],

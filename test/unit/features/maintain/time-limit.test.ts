@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 
-import { maintain } from '../../../../src/features/maintain/command.ts'
+import { maintain } from '#features/maintain/command.ts'
 
-vi.mock('../../../../src/session/session.ts', () => ({ withSession: () => new Promise(() => {}) }))
+vi.mock('#session/session.ts', () => ({ withSession: () => new Promise(() => {}) }))
 
 test('a scheduled run that hangs interrupts itself after twice its interval, and again a minute later', () => {
   vi.useFakeTimers()

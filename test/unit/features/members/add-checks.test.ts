@@ -1,11 +1,12 @@
 import { describe, expect, test } from 'vitest'
-import { layoutOf } from '../../../../src/deployed/layout.ts'
-import type { MemberEntry } from '../../../../src/etcd/etcdctl-output.ts'
-import type { Cluster } from '../../../../src/inventory/model.ts'
-import { joinProgress, checkNewMember } from '../../../../src/features/members/add.ts'
-import type { ObservedFile, ObservedHost, ReachedHost, ObservedState } from '../../../../src/observe/state.ts'
-import { cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import { joinProgress, checkNewMember } from '#features/members/add.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ObservedFile, ObservedHost, ReachedHost, ObservedState } from '#observe/state.ts'
 import { errorsOf } from '../../errors-of.ts'
+import { cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 
 const of = withNodes(5)
 const at = layoutOf(of)

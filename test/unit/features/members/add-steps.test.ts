@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest'
+
+import type { DesiredState } from '#desired/state.ts'
+import { allWaves, nextWave, stageAt } from '#engine/plan.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ReachedHost, ObservedState } from '#observe/state.ts'
+import { membershipProblems } from '#preflight/members/membership.ts'
+import type { Playbook } from '#steps/playbook.ts'
 import { memberAdd, memberReplace } from '../../../../playbooks/member-add.ts'
-import { allWaves, nextWave, stageAt } from '../../../../src/engine/plan.ts'
-import type { Playbook } from '../../../../src/steps/playbook.ts'
-import type { Cluster } from '../../../../src/inventory/model.ts'
-import { membershipProblems } from '../../../../src/preflight/members/membership.ts'
-import type { ReachedHost, ObservedState } from '../../../../src/observe/state.ts'
-import type { DesiredState } from '../../../../src/desired/state.ts'
-import { cluster, etcd, host, memberEntries, unit } from '../../observe/samples.ts'
 import { desiredState } from '../../desired/samples.ts'
+import { cluster, etcd, host, memberEntries, unit } from '../../observe/samples.ts'
 
 const of = cluster()
 const formation = { kind: 'formed', token: 't', clusterId: 'cc' } as const

@@ -1,16 +1,18 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
-import { nextWave } from '../../../../src/engine/plan.ts'
-import type { Step } from '../../../../src/engine/playbook.ts'
-import { layoutOf } from '../../../../src/deployed/layout.ts'
-import type { MemberEntry } from '../../../../src/etcd/etcdctl-output.ts'
-import { addMember, promote } from '../../../../src/features/members/add-steps.ts'
-import type { ObservedState } from '../../../../src/observe/state.ts'
-import type { DesiredState } from '../../../../src/desired/state.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import type { DesiredState } from '#desired/state.ts'
+import { nextWave } from '#engine/plan.ts'
+import type { Step } from '#engine/playbook.ts'
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import { addMember, promote } from '#features/members/add-steps.ts'
+import type { ObservedState } from '#observe/state.ts'
+import { desiredState } from '../../desired/samples.ts'
 import { cluster, etcd, host, memberEntries } from '../../observe/samples.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../steps/local-script.ts'
-import { desiredState } from '../../desired/samples.ts'
 
 /**
  * Acts like etcd with a frozen leader: it applies a request, but answers too late. It refuses the same request the second time, with etcd's

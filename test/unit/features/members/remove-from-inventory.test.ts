@@ -1,11 +1,12 @@
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { beforeEach, expect, test } from 'vitest'
 
-import { removeFromInventory } from '../../../../src/editing/remove-nodes.ts'
-import type { RunEvent } from '../../../../src/engine/events.ts'
-import { loadInventory } from '../../../../src/inventory/load.ts'
+import { removeFromInventory } from '#editing/remove-nodes.ts'
+import type { RunEvent } from '#engine/events.ts'
+import { loadInventory } from '#inventory/load.ts'
 
 let file: string
 let events: RunEvent[]

@@ -1,23 +1,24 @@
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 
-import { memberRemove } from '../../../../src/features/members/remove.ts'
-import { beginOperation } from '../../../../src/session/operation/record.ts'
-import { start } from '../../../../src/features/cluster/start.ts'
-import { status } from '../../../../src/features/status/command.ts'
-import { up } from '../../../../src/features/cluster/up.ts'
-import { operationText, parseOperation, type OperationRecord } from '../../../../src/engine/operation.ts'
-import { connectAll } from '../../../../src/host/connect.ts'
-import { loadInventory } from '../../../../src/inventory/load.ts'
-import type { Move } from '../../../../src/inventory/move.ts'
-import { createPki, openPki } from '../../../../src/pki/open.ts'
-import { leafRequest } from '../../pki/samples.ts'
+import { operationText, parseOperation, type OperationRecord } from '#engine/operation.ts'
+import { start } from '#features/cluster/start.ts'
+import { up } from '#features/cluster/up.ts'
+import { memberRemove } from '#features/members/remove.ts'
+import { status } from '#features/status/command.ts'
+import { connectAll } from '#host/connect.ts'
+import { loadInventory } from '#inventory/load.ts'
+import type { Move } from '#inventory/move.ts'
+import { createPki, openPki } from '#pki/open.ts'
+import { beginOperation } from '#session/operation/record.ts'
+import { readOperation, writeOperation } from '#state/record-file.ts'
 import { FakeCluster } from '../../cli/fake-cluster.ts'
-import { readOperation, writeOperation } from '../../../../src/state/record-file.ts'
+import { leafRequest } from '../../pki/samples.ts'
 
-vi.mock('../../../../src/host/connect.ts')
+vi.mock('#host/connect.ts')
 
 const node = (n: number): string => `    node${n}: { address: '10.0.0.${n}' },\n`
 const inventory = (nodes: string): string => `export default {
@@ -53,7 +54,7 @@ beforeEach(async () => {
     { key: 'ecdsa-p256', subject: {}, caYears: 1, leafDays: 9 },
     new Date(),
   )
-  await pki.rememberFormed({ clusterId: 'cc', token: 't', formedAt: new Date() })
+  await pki.records.rememberFormed({ clusterId: 'cc', token: 't', formedAt: new Date() })
 })
 afterEach(() => {
   vi.restoreAllMocks()
@@ -79,7 +80,8 @@ async function remove(name: string, more: object = {}) {
 }
 
 const recordFile = (): string => join(folder, '.etcd-deploy', 'prod.operation.json')
-const pendingCleanups = async () => (await openPki(join(folder, 'pki'), 'prod'))?.left.map((left) => left.node.name)
+const pendingCleanups = async () =>
+  (await openPki(join(folder, 'pki'), 'prod'))?.records.left.map((left) => left.node.name)
 async function statusWarnings(): Promise<{ host: string | null; message: string }[]> {
   stdout = ''
   vi.spyOn(process.stderr, 'write').mockImplementation(() => true)
@@ -121,7 +123,7 @@ test('succeeds for a removed member, but not for a name that never was a member'
 test('a run that only forgets a dead host ends with "Done"', async () => {
   const [, , last] = (await loadInventory(file, { connects: false })).nodes
   const pki = await openPki(join(folder, 'pki'), 'prod')
-  await pki?.close(new Date(), [{ ...(last ?? expect.fail()), guessed: true }])
+  await pki?.records.close(new Date(), [{ ...(last ?? expect.fail()), guessed: true }])
   fake.members = ['node1', 'node2']
   await writeInventory(two)
   let stderr = ''

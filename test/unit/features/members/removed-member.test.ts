@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { DeployError } from '../../../../src/base/errors.ts'
-import type { MemberEntry } from '../../../../src/etcd/etcdctl-output.ts'
-import { isAbout, leaverNamed, leaverRecorded } from '../../../../src/features/members/removed-member.ts'
-import type { ObservedState } from '../../../../src/observe/state.ts'
+
+import { DeployError } from '#base/errors.ts'
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import { isAbout, leaverNamed, leaverRecorded } from '#features/members/removed-member.ts'
+import type { ObservedState } from '#observe/state.ts'
 import { cluster, etcd, host, memberEntries } from '../../observe/samples.ts'
 
 const of = cluster()

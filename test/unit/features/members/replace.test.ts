@@ -1,20 +1,21 @@
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 
-import { memberReplace, warnOfOldHost } from '../../../../src/features/members/replace.ts'
-import { beginOperation } from '../../../../src/session/operation/record.ts'
-import type { RunEvent } from '../../../../src/engine/events.ts'
-import { operationText } from '../../../../src/engine/operation.ts'
-import { connectAll } from '../../../../src/host/connect.ts'
-import { loadInventory } from '../../../../src/inventory/load.ts'
-import { wished } from '../../../../src/inventory/move.ts'
-import { host } from '../../observe/samples.ts'
+import type { RunEvent } from '#engine/events.ts'
+import { operationText } from '#engine/operation.ts'
+import { memberReplace, warnOfOldHost } from '#features/members/replace.ts'
+import { connectAll } from '#host/connect.ts'
+import { loadInventory } from '#inventory/load.ts'
+import { wished } from '#inventory/move.ts'
+import { beginOperation } from '#session/operation/record.ts'
+import { writeOperation } from '#state/record-file.ts'
 import { FakeCluster } from '../../cli/fake-cluster.ts'
-import { writeOperation } from '../../../../src/state/record-file.ts'
+import { host } from '../../observe/samples.ts'
 
-vi.mock('../../../../src/host/connect.ts')
+vi.mock('#host/connect.ts')
 
 const inventory = `export default {
   cluster: 'prod',

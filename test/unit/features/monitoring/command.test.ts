@@ -1,7 +1,9 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
-import { targetOf } from '../../../../src/features/monitoring/scrape.ts'
+
+import { targetOf } from '#features/monitoring/scrape.ts'
 import { cluster } from '../../observe/samples.ts'
 import { madePki, site } from '../certificates/certs/run.ts'
 

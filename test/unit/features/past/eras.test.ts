@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import type { Moment } from '../../../../src/etcd/moment.ts'
-import { eraAt, type Era } from '../../../../src/features/past/eras.ts'
-import { Timeline } from '../../../../src/features/past/keys/timeline.ts'
+
+import type { Moment } from '#etcd/moment.ts'
+import { eraAt, type Era } from '#features/past/eras.ts'
+import { Timeline } from '#features/past/keys/timeline.ts'
 
 const raise = 1e9
 const old = { clusterId: 'old', first: 100, last: 1060, beginMs: 10, endMs: 20, isRestored: false } as Era

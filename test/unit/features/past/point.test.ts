@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest'
-import type { RunEvent } from '../../../../src/engine/events.ts'
-import type { Moment } from '../../../../src/etcd/moment.ts'
-import { Journal } from '../../../../src/features/journal/read/journal.ts'
-import type { Archive } from '../../../../src/features/past/archive.ts'
-import { choosePoint, type PointChoice } from '../../../../src/features/past/point.ts'
-import type { Session } from '../../../../src/session/session.ts'
+
+import type { RunEvent } from '#engine/events.ts'
+import type { Moment } from '#etcd/moment.ts'
+import { Journal } from '#features/journal/read/journal.ts'
+import type { Archive } from '#features/past/archive.ts'
+import { choosePoint, type PointChoice } from '#features/past/point.ts'
+import type { Session } from '#session/session.ts'
 import { cluster } from '../../observe/samples.ts'
 import { backupAt } from '../backups/samples.ts'
 

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import { fullOn, growthPerDay } from '../../../../src/features/space/growth.ts'
-import { showsPresent } from '../../../../src/features/space/keys.ts'
-import { Prefixes } from '../../../../src/features/space/prefixes.ts'
+
+import { fullOn, growthPerDay } from '#features/space/growth.ts'
+import { showsPresent } from '#features/space/keys.ts'
+import { Prefixes } from '#features/space/prefixes.ts'
 
 const nowMs = Date.parse('2026-11-21T12:00:00Z')
 const database = { name: 'a', version: '3.6.17', sizeBytes: 600, inUseBytes: 500, quotaBytes: 1000 }

@@ -1,8 +1,8 @@
 // Arguments: an inventory, and wishes as JSON. Writes the inventory into the current directory, as a takeover does. It runs in a process of
 // its own, because vitest loads modules without the hooks of Node.
-import { writtenInventory } from '../../../../src/features/state/inventory.ts'
-import { writeInventory } from '../../../../src/features/state/takeover/write-inventory.ts'
-import { loadInventory } from '../../../../src/inventory/load.ts'
+import { writtenInventory } from '#features/state/inventory.ts'
+import { writeInventory } from '#features/state/takeover/write-inventory.ts'
+import { loadInventory } from '#inventory/load.ts'
 
 const [file, text = '{}'] = process.argv.slice(2)
 const { addresses = {}, ...wishes } = JSON.parse(text) as { addresses?: Record<string, string> }

@@ -1,8 +1,9 @@
 import { Decrypter, Encrypter, generateIdentity, identityToRecipient } from 'age-encryption'
 import { expect, test } from 'vitest'
-import { Secret } from '../../../../src/base/secret.ts'
-import { newKey, seal, unseal } from '../../../../src/features/state/format/keyring.ts'
-import { generatedPassphrase, refuseWeak } from '../../../../src/features/state/format/strength.ts'
+
+import { Secret } from '#base/secret.ts'
+import { newKey, seal, unseal } from '#features/state/format/keyring.ts'
+import { generatedPassphrase, refuseWeak } from '#features/state/format/strength.ts'
 import { inventory, twoControllers } from './controllers.ts'
 
 const passphrase = new Secret('schön lang')

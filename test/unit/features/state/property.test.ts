@@ -1,10 +1,11 @@
 import { assert, asyncProperty, array, constantFrom, integer, option, record, subarray } from 'fast-check'
 import { expect, test } from 'vitest'
-import { DeployError } from '../../../../src/base/errors.ts'
-import { digestOf } from '../../../../src/features/state/files.ts'
-import type { Opened } from '../../../../src/features/state/format/stored.ts'
-import { includes } from '../../../../src/features/state/history.ts'
-import { readCrl } from '../../../../src/pki/revocation/read-crl.ts'
+
+import { DeployError } from '#base/errors.ts'
+import { digestOf } from '#features/state/files.ts'
+import type { Opened } from '#features/state/format/stored.ts'
+import { includes } from '#features/state/history.ts'
+import { readCrl } from '#pki/revocation/read-crl.ts'
 import { testSeed } from '../../../instruments/seeded.ts'
 import { Controller, Crash, hostNames, quickVault, twoControllers, type Disks } from './controllers.ts'
 

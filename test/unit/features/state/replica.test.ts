@@ -1,10 +1,12 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { describe, expect, test } from 'vitest'
-import { refusalOn } from '../../../../src/engine/problem.ts'
-import type { CheckFit } from '../../../../src/features/state/sync/fit.ts'
-import { headsOf, longestHistory, successorOf, type Lineage } from '../../../../src/features/state/history.ts'
+
+import { refusalOn } from '#engine/problem.ts'
+import { headsOf, longestHistory, successorOf, type Lineage } from '#features/state/history.ts'
+import type { CheckFit } from '#features/state/sync/fit.ts'
 import { Controller, Crash, hostNames, inventory, quickVault, twoControllers } from './controllers.ts'
 
 const record = { name: 'upgrade', args: {}, finish: 'etcd-deploy upgrade', since: '', controller: '', told: [] }
@@ -38,10 +40,10 @@ describe('fetching', () => {
     const { ana, ben } = await twoControllers()
     const old = await ben.store()
     await ana.change(async () => {
-      for (const revision of [5, 6]) await (await ana.store()).rememberEtcdRevision(revision)
+      for (const revision of [5, 6]) await (await ana.store()).records.rememberEtcdRevision(revision)
     })
     await ben.fetch()
-    await expect(old.rememberEtcdRevision(9)).rejects.toThrow('another run has changed')
+    await expect(old.records.rememberEtcdRevision(9)).rejects.toThrow('another run has changed')
   })
 
   test.for(['1/ca.key', '2', ''])('restores pki/prod/%s if it was lost, and never stores without it', async (lost) => {

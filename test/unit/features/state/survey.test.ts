@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { hostsHolding } from '../../../../src/features/state/sync/survey.ts'
+
+import { hostsHolding } from '#features/state/sync/survey.ts'
 
 test('the order of the hosts in a message does not depend on which answers first', () => {
   const held = new Map(Object.entries({ node3: 'b', node1: 'a', node2: 'b' }))

@@ -1,12 +1,13 @@
 import { writeFileSync } from 'node:fs'
-import type { RunEvent } from '../../../../src/engine/events.ts'
-import { writtenInventory, type AppliedInventory } from '../../../../src/features/state/inventory.ts'
-import { appliedNow } from '../../../../src/features/state/run/parts.ts'
-import { agreement } from '../../../../src/features/state/standing/compare.ts'
-import { loadInventory } from '../../../../src/inventory/load.ts'
-import type { Cluster } from '../../../../src/inventory/model.ts'
-import type { Session } from '../../../../src/session/session.ts'
-import { createAsk } from '../../../../src/ui/ask.ts'
+
+import type { RunEvent } from '#engine/events.ts'
+import { writtenInventory, type AppliedInventory } from '#features/state/inventory.ts'
+import { appliedNow } from '#features/state/run/parts.ts'
+import { agreement } from '#features/state/standing/compare.ts'
+import { loadInventory } from '#inventory/load.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { Session } from '#session/session.ts'
+import { createAsk } from '#ui/ask.ts'
 import { Controller, hostNames, twoControllers } from './controllers.ts'
 
 /** The files of a controller by their names. The first one is the inventory. */

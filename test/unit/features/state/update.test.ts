@@ -1,11 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+
 import { expect, test } from 'vitest'
-import { caIn } from '../../../../src/features/state/inventory.ts'
-import { placeCa } from '../../../../src/features/state/standing/signer.ts'
-import { offerUpdate } from '../../../../src/features/state/standing/update.ts'
-import { standingOf } from '../../../../src/features/state/standing/working-cluster.ts'
-import { sourceText } from '../../../../src/inventory/source/print.ts'
+
+import { caIn } from '#features/state/inventory.ts'
+import { placeCa } from '#features/state/standing/signer.ts'
+import { offerUpdate } from '#features/state/standing/update.ts'
+import { standingOf } from '#features/state/standing/working-cluster.ts'
+import { sourceText } from '#inventory/source/print.ts'
 import { companyCa, type CompanyCa } from '../../pki/signer/company-ca.ts'
 import { inventory, value } from './controllers.ts'
 import { dialog, json, team, type Sources } from './team.ts'

@@ -1,14 +1,15 @@
 import { describe, expect, test } from 'vitest'
-import { refusedError } from '../../../../src/base/errors.ts'
-import { recordedVoters } from '../../../../src/features/status/recorded-voters.ts'
-import type { StatusReading } from '../../../../src/features/status/reading.ts'
-import type { ReachedHost } from '../../../../src/observe/state.ts'
-import { decideFormation } from '../../../../src/preflight/bootstrap-state.ts'
-import { lostQuorumProblems } from '../../../../src/preflight/lost-host.ts'
-import { noColors } from '../../../../src/ui/colors.ts'
+
+import { refusedError } from '#base/errors.ts'
+import { isTooLateToAbort } from '#features/status/operation.ts'
+import type { StatusReading } from '#features/status/reading.ts'
+import { recordedVoters } from '#features/status/recorded-voters.ts'
+import type { ReachedHost } from '#observe/state.ts'
+import { decideFormation } from '#preflight/bootstrap-state.ts'
+import { lostQuorumProblems } from '#preflight/lost-host.ts'
+import { noColors } from '#ui/colors.ts'
 import { away, cluster, etcd, host, reading, stopped } from '../../observe/samples.ts'
 import { statusOf, statusText } from './with-sections.ts'
-import { isTooLateToAbort } from '../../../../src/features/status/operation.ts'
 
 const three = cluster()
 const text = (of: StatusReading): string => statusText(statusOf(of), { colors: noColors, columns: 200 })

@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { DeployError } from '../../../../src/base/errors.ts'
-import { noColors } from '../../../../src/ui/colors.ts'
-import { layoutOf } from '../../../../src/deployed/layout.ts'
-import type { StatusReading } from '../../../../src/features/status/reading.ts'
+
+import { DeployError } from '#base/errors.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { StatusReading } from '#features/status/reading.ts'
+import { noColors } from '#ui/colors.ts'
 import {
   away,
   cluster,

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import type { ClusterStatus, MemberStatus } from '../../../../src/features/status/model.ts'
-import { hasChanged } from '../../../../src/features/status/watch.ts'
+
+import type { ClusterStatus, MemberStatus } from '#features/status/model.ts'
+import { hasChanged } from '#features/status/watch.ts'
 import { reading } from '../../observe/samples.ts'
 import { statusOf } from './with-sections.ts'
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { historyGrows } from '../../../../src/features/status/history.ts'
-import { compactsItself } from '../../../../src/observe/data/compactor.ts'
+
+import { historyGrows } from '#features/status/history.ts'
+import { compactsItself } from '#observe/data/compactor.ts'
 
 const nowMs = Date.parse('2026-11-21T12:00:00Z')
 

@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
-import type { Host, Script } from '../../../../src/host/host.ts'
-import { lastStarts, readJournals } from '../../../../src/features/status/read.ts'
+
+import { lastStarts, readJournals } from '#features/status/read.ts'
+import type { Host, Script } from '#host/host.ts'
 import { cluster, stopped } from '../../observe/samples.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../steps/local-script.ts'
 

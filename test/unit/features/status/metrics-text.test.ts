@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { reading } from '../../observe/samples.ts'
 import { metricsText, statusOf } from './with-sections.ts'
 

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { keepConnections } from '../../../../src/features/status/reconnect.ts'
-import type { Connection } from '../../../../src/host/host.ts'
+
+import { keepConnections } from '#features/status/reconnect.ts'
+import type { Connection } from '#host/host.ts'
 import { localHost, switchedOff } from '../../cli/local-hosts.ts'
 
 interface Open {

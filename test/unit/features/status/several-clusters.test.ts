@@ -1,10 +1,11 @@
 import { beforeEach, expect, test, vi } from 'vitest'
-import { connectAll } from '../../../../src/host/connect.ts'
-import { loadInventory } from '../../../../src/inventory/load.ts'
+
+import { connectAll } from '#host/connect.ts'
+import { loadInventory } from '#inventory/load.ts'
 import { FakeCluster } from '../../cli/fake-cluster.ts'
 import { inventoryFile, toldBy } from '../../cli/local-hosts.ts'
 
-vi.mock('../../../../src/host/connect.ts')
+vi.mock('#host/connect.ts')
 
 const clusters = ['blue', 'green', 'red'].map((cluster) => inventoryFile({ cluster, tls: { mode: 'off' } }))
 const [blue = '', green = '', red = ''] = clusters

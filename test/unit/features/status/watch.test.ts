@@ -1,14 +1,16 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+
 import { beforeEach, expect, test, vi } from 'vitest'
-import { connectAll } from '../../../../src/host/connect.ts'
-import type { Connection } from '../../../../src/host/host.ts'
-import { loadInventory } from '../../../../src/inventory/load.ts'
+
+import { connectAll } from '#host/connect.ts'
+import type { Connection } from '#host/host.ts'
+import { loadInventory } from '#inventory/load.ts'
 import { FakeCluster } from '../../cli/fake-cluster.ts'
 import { inventoryFile, toldBy } from '../../cli/local-hosts.ts'
 
-vi.mock('../../../../src/host/connect.ts')
+vi.mock('#host/connect.ts')
 
 const file = inventoryFile({ tls: { mode: 'off' } })
 let fake: FakeCluster

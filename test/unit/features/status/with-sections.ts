@@ -1,11 +1,11 @@
 /** The functions of `status`, with the sections of all features. */
-import * as evaluate from '../../../../src/features/status/evaluate.ts'
-import * as metrics from '../../../../src/features/status/metrics-text.ts'
-import type { ClusterStatus } from '../../../../src/features/status/model.ts'
-import type { StatusReading } from '../../../../src/features/status/reading.ts'
-import { loadSections } from '../../../../src/features/status/sections.ts'
-import type { Shown } from '../../../../src/features/status/text/status-table.ts'
-import * as text from '../../../../src/features/status/text/status-text.ts'
+import * as evaluate from '#features/status/evaluate.ts'
+import * as metrics from '#features/status/metrics-text.ts'
+import type { ClusterStatus } from '#features/status/model.ts'
+import type { StatusReading } from '#features/status/reading.ts'
+import { loadSections } from '#features/status/sections.ts'
+import type { Shown } from '#features/status/text/status-table.ts'
+import * as text from '#features/status/text/status-text.ts'
 
 const sections = await loadSections()
 

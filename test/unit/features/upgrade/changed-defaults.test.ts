@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { changedDefaults } from '../../../../src/features/upgrade/changed-defaults.ts'
+
+import { changedDefaults } from '#features/upgrade/changed-defaults.ts'
 import { cluster } from '../../observe/samples.ts'
 
 test.each([

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { needsEnableV2, v2Problem } from '../../../../src/features/upgrade/v2-keys.ts'
+
+import { needsEnableV2, v2Problem } from '#features/upgrade/v2-keys.ts'
 import { cluster, host, reading } from '../../observe/samples.ts'
 
 const way = { from: '3.5.36', to: '3.6.17' }

@@ -1,14 +1,10 @@
 import { expect, test } from 'vitest'
-import {
-  awaitStorageVersion,
-  cancelDowngrade,
-  downgradeStage,
-  enableDowngrade,
-} from '../../../../src/features/upgrade/downgrade.ts'
-import { turned, wayArguments, wayRecorded, wayTo } from '../../../../src/features/upgrade/upgrade-path.ts'
-import { allWaves } from '../../../../src/engine/plan.ts'
-import type { EndpointStatus } from '../../../../src/etcd/etcdctl-output.ts'
-import type { ObservedState } from '../../../../src/observe/state.ts'
+
+import { allWaves } from '#engine/plan.ts'
+import type { EndpointStatus } from '#etcd/etcdctl-output.ts'
+import { awaitStorageVersion, cancelDowngrade, downgradeStage, enableDowngrade } from '#features/upgrade/downgrade.ts'
+import { turned, wayArguments, wayRecorded, wayTo } from '#features/upgrade/upgrade-path.ts'
+import type { ObservedState } from '#observe/state.ts'
 import { desiredState } from '../../desired/samples.ts'
 import { cluster, etcd, host, stopped } from '../../observe/samples.ts'
 import { formed } from '../../steps/quorum-states.ts'

@@ -1,10 +1,12 @@
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
-import { editRelease } from '../../../../src/features/upgrade/edit-release.ts'
-import { loadInventory } from '../../../../src/inventory/load.ts'
-import type { Session } from '../../../../src/session/session.ts'
+
+import { editRelease } from '#features/upgrade/edit-release.ts'
+import { loadInventory } from '#inventory/load.ts'
+import type { Session } from '#session/session.ts'
 
 function source(version: string, [common, own = '{}']: readonly string[]): string {
   return `export default { cluster: 'a', version: '${version}', settings: ${common}, nodes: { a: { address: '10.0.0.1', settings: ${own} } } }`

@@ -2,16 +2,18 @@ import { generateKeyPairSync } from 'node:crypto'
 import { mkdtemp, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { beforeAll, describe, expect, it } from 'vitest'
-import { readIdentities } from '../../../../src/host/auth/identity.ts'
-import { attempts } from '../../../../src/host/attempts.ts'
-import { readOffers } from '../../../../src/host/auth/key-offers.ts'
-import type { LoginMeans } from '../../../../src/host/auth/login-ways.ts'
-import { login } from '../../../../src/host/auth/login.ts'
-import type { RevealSecret, SecretSource, SshTarget } from '../../../../src/inventory/model.ts'
-import { Secret } from '../../../../src/base/secret.ts'
-import { sshTarget } from '../target.ts'
+
+import { Secret } from '#base/secret.ts'
+import { attempts } from '#host/attempts.ts'
+import { readIdentities } from '#host/auth/identity.ts'
+import { readOffers } from '#host/auth/key-offers.ts'
+import type { LoginMeans } from '#host/auth/login-ways.ts'
+import { login } from '#host/auth/login.ts'
+import type { RevealSecret, SecretSource, SshTarget } from '#inventory/model.ts'
 import { ed25519Pair } from '../../../instruments/ed25519-pair.ts'
+import { sshTarget } from '../target.ts'
 
 let folder: string
 beforeAll(async () => {

@@ -1,13 +1,15 @@
 import { chmodSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { describe, expect, it, onTestFinished } from 'vitest'
+
+import { Secret } from '#base/secret.ts'
+import { attempts } from '#host/attempts.ts'
+import { connectAll, type ConnectOptions } from '#host/connect.ts'
+import type { Connection } from '#host/host.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { ed25519Pair } from '../../../instruments/ed25519-pair.ts'
-import { attempts } from '../../../../src/host/attempts.ts'
-import { connectAll, type ConnectOptions } from '../../../../src/host/connect.ts'
-import type { Connection } from '../../../../src/host/host.ts'
-import type { SshTarget } from '../../../../src/inventory/model.ts'
-import { Secret } from '../../../../src/base/secret.ts'
 import { factorServer, hostKey, passwordServer, shellServer, sshServer } from '../ssh-server.ts'
 
 const key = hostKey()

@@ -2,12 +2,14 @@ import { spawn, spawnSync } from 'node:child_process'
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { describe, expect, it, onTestFinished } from 'vitest'
+
+import { Secret } from '#base/secret.ts'
+import { answerPrompts, type Answering } from '#host/auth/second-factor.ts'
+import { connect } from '#host/connect.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { ed25519Pair } from '../../../instruments/ed25519-pair.ts'
-import { connect } from '../../../../src/host/connect.ts'
-import { answerPrompts, type Answering } from '../../../../src/host/auth/second-factor.ts'
-import type { SshTarget } from '../../../../src/inventory/model.ts'
-import { Secret } from '../../../../src/base/secret.ts'
 import { factorServer, hostKey } from '../ssh-server.ts'
 
 const server = hostKey()

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
-import { confirmOnce } from '../../../../src/host/known-hosts/confirm-once.ts'
+
+import { confirmOnce } from '#host/known-hosts/confirm-once.ts'
 
 it('after one key was accepted, a different key belongs to another host', async () => {
   const asked: string[] = []

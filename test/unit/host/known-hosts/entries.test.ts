@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { fingerprint, knownHostName, matchesHost, parseKnownHosts } from '../../../../src/host/known-hosts/entries.ts'
+
+import { fingerprint, knownHostName, matchesHost, parseKnownHosts } from '#host/known-hosts/entries.ts'
 import { ecdsa, ed25519, hashed, keyBytes, line, otherEd25519 } from './host-keys.ts'
 
 describe('parseKnownHosts', () => {

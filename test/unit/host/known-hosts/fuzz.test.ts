@@ -2,13 +2,15 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { applySshConfig } from '../../../../src/host/ssh-config/apply.ts'
-import { DeployError } from '../../../../src/base/errors.ts'
-import { knownHostName, matchesHost, parseKnownHosts } from '../../../../src/host/known-hosts/entries.ts'
-import { ed25519, hashed, line } from './host-keys.ts'
+
+import { DeployError } from '#base/errors.ts'
+import { knownHostName, matchesHost, parseKnownHosts } from '#host/known-hosts/entries.ts'
+import { applySshConfig } from '#host/ssh-config/apply.ts'
 import { sshTarget } from '../target.ts'
+import { ed25519, hashed, line } from './host-keys.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'fuzz-'))
 const piece = fc.constantFrom(

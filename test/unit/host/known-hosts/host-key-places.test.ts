@@ -1,9 +1,11 @@
 import { mkdtemp, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { beforeEach, describe, expect, it } from 'vitest'
-import type { ConfirmHostKey } from '../../../../src/host/known-hosts/host-key.ts'
-import { hostKeyCheck } from '../../../../src/host/known-hosts/host-key.ts'
+
+import type { ConfirmHostKey } from '#host/known-hosts/host-key.ts'
+import { hostKeyCheck } from '#host/known-hosts/host-key.ts'
 import { ecdsa, ed25519, hashed, keyBytes, line, otherEd25519 } from './host-keys.ts'
 
 let file: string

@@ -1,7 +1,9 @@
 import { accessSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect, test, vi } from 'vitest'
-import { unsavedHostKey } from '../../../../src/host/known-hosts/unsaved.ts'
+
+import { unsavedHostKey } from '#host/known-hosts/unsaved.ts'
 import { temporaryFolder } from '../../pki/openssl.ts'
 import { ed25519, line } from './host-keys.ts'
 

@@ -1,9 +1,10 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { connect } from '../../../../src/host/connect.ts'
-import { deadline } from '../../../../src/host/shell/deadline.ts'
-import { loginFailure } from '../../../../src/host/openssh/failure.ts'
-import { questions } from '../../../../src/host/openssh/questions.ts'
-import { Secret } from '../../../../src/base/secret.ts'
+
+import { Secret } from '#base/secret.ts'
+import { connect } from '#host/connect.ts'
+import { loginFailure } from '#host/openssh/failure.ts'
+import { questions } from '#host/openssh/questions.ts'
+import { deadline } from '#host/shell/deadline.ts'
 import { silentHost } from '../ssh-server.ts'
 import { sshTarget } from '../target.ts'
 

@@ -2,9 +2,11 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { describe, expect, it } from 'vitest'
-import { configuration, inheritedOptions, loginOptions, masterOptions } from '../../../../src/host/openssh/options.ts'
-import type { SshTarget } from '../../../../src/inventory/model.ts'
+
+import { configuration, inheritedOptions, loginOptions, masterOptions } from '#host/openssh/options.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { sshTarget } from '../target.ts'
 
 const hasSsh = spawnSync('ssh', ['-V']).error === undefined

@@ -3,11 +3,13 @@ import { once } from 'node:events'
 import { chmod, mkdtemp, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { describe, expect, it } from 'vitest'
-import type { Escalation } from '../../../../src/host/shell/command.ts'
-import { remoteCommand } from '../../../../src/host/shell/command.ts'
-import { composeRun, composeScript } from '../../../../src/host/shell/compose.ts'
-import { Secret } from '../../../../src/base/secret.ts'
+
+import { Secret } from '#base/secret.ts'
+import type { Escalation } from '#host/shell/command.ts'
+import { remoteCommand } from '#host/shell/command.ts'
+import { composeRun, composeScript } from '#host/shell/compose.ts'
 
 const loginShells = ['sh', 'bash', 'dash', 'zsh', 'fish', 'tcsh', 'ksh'].filter(
   (name) => spawnSync(name, ['-c', 'true']).status === 0,

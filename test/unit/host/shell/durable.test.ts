@@ -1,8 +1,10 @@
 import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect, test, type TestContext } from 'vitest'
-import type { Script } from '../../../../src/host/host.ts'
-import { runBlocks } from '../../../../src/host/shell/run.ts'
+
+import type { Script } from '#host/host.ts'
+import { runBlocks } from '#host/shell/run.ts'
 import { putPrograms, temporaryFolder } from '../../steps/local-script.ts'
 import { localShell, runOptions } from '../local-shell.ts'
 

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { frameParser } from '../../../../src/host/shell/frames.ts'
+
+import { frameParser } from '#host/shell/frames.ts'
 
 const nonce = '0123456789abcdef'
 

@@ -1,7 +1,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
-import { runBlocks } from '../../../../src/host/shell/run.ts'
+
+import { runBlocks } from '#host/shell/run.ts'
 import { temporaryFolder } from '../../steps/local-script.ts'
 import { interpreters, localShell, runOptions } from '../local-shell.ts'
 

@@ -3,12 +3,14 @@ import { mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import type { TestContext } from 'vitest'
 import { describe, it } from 'vitest'
-import type { Fence, Locked, RunResult } from '../../../../src/host/host.ts'
-import { takeLock } from '../../../../src/host/shell/lock.ts'
-import { runBlocks } from '../../../../src/host/shell/run.ts'
-import type { Shell } from '../../../../src/host/shell/shell.ts'
+
+import type { Fence, Locked, RunResult } from '#host/host.ts'
+import { takeLock } from '#host/shell/lock.ts'
+import { runBlocks } from '#host/shell/run.ts'
+import type { Shell } from '#host/shell/shell.ts'
 import { interpreters, localShell, runOptions } from '../local-shell.ts'
 
 interface Scene {

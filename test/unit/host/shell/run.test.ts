@@ -3,15 +3,17 @@ import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { join } from 'node:path'
+
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { remoteCommand } from '../../../../src/host/shell/command.ts'
-import { composeRun, composeScript } from '../../../../src/host/shell/compose.ts'
-import { runBlocks } from '../../../../src/host/shell/run.ts'
-import type { CommandReport, Shell } from '../../../../src/host/shell/shell.ts'
+
+import { remoteCommand } from '#host/shell/command.ts'
+import { composeRun, composeScript } from '#host/shell/compose.ts'
+import { runBlocks } from '#host/shell/run.ts'
+import type { CommandReport, Shell } from '#host/shell/shell.ts'
 import { interpreters, localShell, runOptions } from '../local-shell.ts'
 
 describe.each(interpreters)('run under %s', (interpreter) => {

@@ -1,10 +1,12 @@
+import { once } from 'node:events'
+import { PassThrough, Readable } from 'node:stream'
+
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { startup } from '../../../../src/host/shell/startup.ts'
-import { runBlocks } from '../../../../src/host/shell/run.ts'
+
+import { runBlocks } from '#host/shell/run.ts'
+import { startup } from '#host/shell/startup.ts'
 import { localShell, runOptions } from '../local-shell.ts'
 import { recordingSudo } from '../recording-sudo.ts'
-import { PassThrough, Readable } from 'node:stream'
-import { once } from 'node:events'
 
 const attempt = { host: 'node1', target: 'deploy@10.0.0.1:22', what: 'read the host' }
 

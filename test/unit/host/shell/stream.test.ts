@@ -4,12 +4,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import type { StreamEnd, StreamOptions } from '../../../../src/host/host.ts'
-import type { Ending } from '../../../../src/host/shell/process.ts'
-import type { CommandReport, Shell } from '../../../../src/host/shell/shell.ts'
-import { streamCommand } from '../../../../src/host/shell/stream.ts'
+
+import type { StreamEnd, StreamOptions } from '#host/host.ts'
+import type { Ending } from '#host/shell/process.ts'
+import type { CommandReport, Shell } from '#host/shell/shell.ts'
+import { streamCommand } from '#host/shell/stream.ts'
 import { interpreters, localShell } from '../local-shell.ts'
 
 interface Streamed {

@@ -3,9 +3,11 @@ import { createHash } from 'node:crypto'
 import { chmod, mkdtemp, writeFile } from 'node:fs/promises'
 import { homedir, hostname, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
+
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
-import type { SshTarget } from '../../../../src/inventory/model.ts'
-import { applySshConfig } from '../../../../src/host/ssh-config/apply.ts'
+
+import { applySshConfig } from '#host/ssh-config/apply.ts'
+import type { SshTarget } from '#inventory/model.ts'
 
 const hasSsh = spawnSync('ssh', ['-V']).status === 0
 const me = userInfo().username

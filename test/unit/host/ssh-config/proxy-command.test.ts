@@ -2,9 +2,11 @@ import { spawn, spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { throughCommand } from '../../../../src/host/ssh-config/proxy-command.ts'
-import type { Reached } from '../../../../src/host/ssh-config/reach.ts'
+
+import { throughCommand } from '#host/ssh-config/proxy-command.ts'
+import type { Reached } from '#host/ssh-config/reach.ts'
 import { sshTarget } from '../target.ts'
 
 /** Prints the first line of an sshd, then runs for a long time even if stdin is closed. Writes its process ID and that of its child to a file. */

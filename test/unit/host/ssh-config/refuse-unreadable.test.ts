@@ -1,8 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { refuseUnreadable } from '../../../../src/host/ssh-config/refuse-unreadable.ts'
+
+import { refuseUnreadable } from '#host/ssh-config/refuse-unreadable.ts'
 
 let folder: string
 beforeEach(() => {

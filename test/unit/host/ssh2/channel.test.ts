@@ -3,13 +3,15 @@ import type { AddressInfo, Socket } from 'node:net'
 import { connect } from 'node:net'
 import { Duplex } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import ssh2 from 'ssh2'
 import { expect, it, onTestFinished } from 'vitest'
+
+import { openChannel } from '#host/ssh2/channel.ts'
+import type { Client } from '#host/ssh2/client.ts'
+import { nextSession } from '#host/ssh2/next-session.ts'
+import { sessions } from '#host/ssh2/sessions.ts'
 import { ed25519Pair } from '../../../instruments/ed25519-pair.ts'
-import { openChannel } from '../../../../src/host/ssh2/channel.ts'
-import type { Client } from '../../../../src/host/ssh2/client.ts'
-import { nextSession } from '../../../../src/host/ssh2/next-session.ts'
-import { sessions } from '../../../../src/host/ssh2/sessions.ts'
 import { sshTarget } from '../target.ts'
 
 const { signal } = new AbortController()

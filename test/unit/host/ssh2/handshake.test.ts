@@ -3,12 +3,13 @@ import { mkdtempSync, writeFileSync } from 'node:fs'
 import { createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import ssh2 from 'ssh2'
 import { expect, onTestFinished, test } from 'vitest'
 
-import type { DeployError } from '../../../../src/base/errors.ts'
-import { connect } from '../../../../src/host/connect.ts'
-import type { SshTarget } from '../../../../src/inventory/model.ts'
+import type { DeployError } from '#base/errors.ts'
+import { connect } from '#host/connect.ts'
+import type { SshTarget } from '#inventory/model.ts'
 import { hostKey } from '../ssh-server.ts'
 import { sshTarget } from '../target.ts'
 

@@ -1,9 +1,10 @@
 import { once } from 'node:events'
 import { connect, type AddressInfo } from 'node:net'
+
 import ssh2 from 'ssh2'
 import { expect, onTestFinished, test } from 'vitest'
 
-import { saveRoundTrips } from '../../../../src/host/ssh2/login-round-trips.ts'
+import { saveRoundTrips } from '#host/ssh2/login-round-trips.ts'
 import { hostKey } from '../ssh-server.ts'
 
 const rsa = ssh2.utils.generateKeyPairSync('rsa', { bits: 2048 })

@@ -1,7 +1,9 @@
 import { PassThrough } from 'node:stream'
+
 import { expect, test, vi } from 'vitest'
-import { nextShell } from '../../../../src/host/ssh2/next-shell.ts'
-import type { Ending, Process } from '../../../../src/host/shell/process.ts'
+
+import type { Ending, Process } from '#host/shell/process.ts'
+import { nextShell } from '#host/ssh2/next-shell.ts'
 
 function shell(ended: Promise<Ending> = new Promise(() => {})) {
   const [stdin, stdout, stderr] = [new PassThrough(), new PassThrough(), new PassThrough()]

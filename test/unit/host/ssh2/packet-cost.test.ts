@@ -2,10 +2,11 @@ import { KeyObject, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { connect, type AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
+
 import ssh2 from 'ssh2'
 import { expect, onTestFinished, test } from 'vitest'
 
-import { lowerPacketCost } from '../../../../src/host/ssh2/packet-cost.ts'
+import { lowerPacketCost } from '#host/ssh2/packet-cost.ts'
 import { hostKey } from '../ssh-server.ts'
 
 /** The server exchanges new keys before it answers a command, and then returns its input. */

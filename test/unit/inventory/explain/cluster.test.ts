@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import type { Explained } from '../../../../src/inventory/explain/entry.ts'
-import { explain } from '../../../../src/inventory/explain/cluster.ts'
+
+import { explain } from '#inventory/explain/cluster.ts'
+import type { Explained } from '#inventory/explain/entry.ts'
 import { minimal, resolved } from '../samples.ts'
 
 /** Explained values by path. `source` is the text of the file that exports `raw`. */

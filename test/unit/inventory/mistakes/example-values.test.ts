@@ -1,8 +1,10 @@
 import { runInNewContext } from 'node:vm'
+
 import { expect, test } from 'vitest'
-import { pathText } from '../../../../src/inventory/mistakes/describe.ts'
-import { exampleAt } from '../../../../src/inventory/mistakes/example-values.ts'
-import { allPlaces } from '../../../../src/inventory/schema-keys.ts'
+
+import { pathText } from '#inventory/mistakes/describe.ts'
+import { exampleAt } from '#inventory/mistakes/example-values.ts'
+import { allPlaces } from '#inventory/schema-keys.ts'
 import { minimal, refusals } from '../samples.ts'
 
 function put(into: Record<string, unknown>, [key = '', ...rest]: string[], value: unknown): Record<string, unknown> {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+
 import { minimal, refusals, withNode } from '../samples.ts'
 
 const there = new Set(['/home/ana/.ssh/there'])

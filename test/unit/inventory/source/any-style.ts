@@ -1,4 +1,5 @@
 import { runInNewContext } from 'node:vm'
+
 import fc from 'fast-check'
 
 export type Tree = string | number | Tree[] | { [key: string]: Tree }

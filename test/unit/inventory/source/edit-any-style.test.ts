@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 
-import { editInventory, type InventoryEdit } from '../../../../src/inventory/source/edit.ts'
-import { file, isWithin, read, root, sourceOf, word, type Tree } from './any-style.ts'
+import { editInventory, type InventoryEdit } from '#inventory/source/edit.ts'
 import { applied } from '../moves.ts'
+import { file, isWithin, read, root, sourceOf, word, type Tree } from './any-style.ts'
 
 const news = fc.array(
   fc.tuple(fc.nat(), fc.constantFrom(['new'], ['new2'], ['in', 'new'], ['in', 'new2']), fc.oneof(word, fc.nat())),

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { editInventory } from '../../../../src/inventory/source/edit.ts'
+import { editInventory } from '#inventory/source/edit.ts'
 
 const client = { path: ['a', 'client', 'port'], to: 2479 }
 const peer = { path: ['a', 'peer', 'port'], to: 2480 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { editInventory } from '../../../../src/inventory/source/edit.ts'
+import { editInventory } from '#inventory/source/edit.ts'
 
 const tlsOn = { path: ['tls', 'mode'], from: 'off', to: 'mutual' }
 

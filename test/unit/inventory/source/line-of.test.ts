@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { linesOf, spotsOf } from '../../../../src/inventory/source/line-of.ts'
+
+import { linesOf, spotsOf } from '#inventory/source/line-of.ts'
 
 const source = `import { defineInventory } from 'etcd-deploy'
 import { far } from './far.ts'

@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 
-import { canonicalAddress } from '../../../../src/inventory/network/address.ts'
-import { moveEdits } from '../../../../src/inventory/source/move-edits.ts'
-import type { Cluster } from '../../../../src/inventory/model.ts'
-import { addressesOf, wished, type Move } from '../../../../src/inventory/move.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { addressesOf, wished, type Move } from '#inventory/move.ts'
+import { canonicalAddress } from '#inventory/network/address.ts'
+import { moveEdits } from '#inventory/source/move-edits.ts'
 import { applied, endpointsOf, moveBy, moveTo } from '../moves.ts'
 import { minimal, resolved, withNode } from '../samples.ts'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { nodeEntry } from '../../../../src/inventory/source/node-entry.ts'
+import { nodeEntry } from '#inventory/source/node-entry.ts'
 
 const at = (address: string, port: number) => ({ address, port })
 

@@ -1,7 +1,9 @@
 import { runInNewContext } from 'node:vm'
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { sourceText } from '../../../../src/inventory/source/print.ts'
+
+import { sourceText } from '#inventory/source/print.ts'
 
 /** Runs the text. The result is converted to JSON and back, as objects from another context have other prototypes. */
 function read(source: string): unknown {

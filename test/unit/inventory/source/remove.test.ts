@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 
-import { removeFromSource } from '../../../../src/inventory/source/remove.ts'
+import { removeFromSource } from '#inventory/source/remove.ts'
 import { file, isWithin, read, root, sourceOf, type Tree } from './any-style.ts'
 
 /** `«»` mark the text that must be removed. */

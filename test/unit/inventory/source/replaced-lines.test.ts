@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { replacedLines, withoutEdit } from '../../../../src/inventory/source/replaced-lines.ts'
+import { replacedLines, withoutEdit } from '#inventory/source/replaced-lines.ts'
 
 const node = (n: number, more = ''): string => `  node${n}: { address: '10.0.0.${n}' },${more}\n`
 const file = (nodes: string): string => `export default {\nnodes: {\n${nodes}},\nversion: '3.6.17',\n}\n`

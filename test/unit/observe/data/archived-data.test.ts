@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import type { ReachedHost } from '../../../../src/observe/state.ts'
-import { setAsideAt } from '../../../../src/observe/data/archived-data.ts'
+
+import { setAsideAt } from '#observe/data/archived-data.ts'
+import type { ReachedHost } from '#observe/state.ts'
 import { away, cluster, stopped } from '../samples.ts'
 
 const of = cluster({ paths: { wal: '/srv/wal' } })

@@ -1,8 +1,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
+
 import { expect, onTestFinished, test } from 'vitest'
-import type { ReachedHost } from '../../../../src/observe/state.ts'
-import { readV2Keys, v2KeysOf, v2Sentence } from '../../../../src/observe/data/v2-keys.ts'
-import { shellFile } from '../../../../src/base/shell-file.ts'
+
+import { shellFile } from '#base/shell-file.ts'
+import { readV2Keys, v2KeysOf, v2Sentence } from '#observe/data/v2-keys.ts'
+import type { ReachedHost } from '#observe/state.ts'
 import { runHere, temporaryFolder } from '../../steps/local-script.ts'
 import { cluster, host, reading } from '../samples.ts'
 

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { clusterOn } from '../../../../src/inventory/paths/cluster-on.ts'
-import { layoutOf } from '../../../../src/deployed/layout.ts'
-import { dataOwnershipOf, ownershipOf, type Ownership, type Part } from '../../../../src/observe/foreign/ownership.ts'
-import type { ObservedFile, ReachedHost } from '../../../../src/observe/state.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { dataOwnershipOf, ownershipOf, type Ownership, type Part } from '#observe/foreign/ownership.ts'
+import type { ObservedFile, ReachedHost } from '#observe/state.ts'
 import { cluster, host } from '../samples.ts'
 
 const of = cluster()

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { checkRemaining } from '../../../../src/features/members/repair.ts'
-import { compareHashes, type Hashes } from '../../../../src/observe/integrity/compare-hashes.ts'
+
+import { checkRemaining } from '#features/members/repair.ts'
+import { compareHashes, type Hashes } from '#observe/integrity/compare-hashes.ts'
 import { cluster, host } from '../samples.ts'
 
 /** A word for each member: its hash, or `-` without one. `c`: another compaction. `b`: behind another member. */

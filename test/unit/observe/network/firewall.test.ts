@@ -1,11 +1,12 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { openingCommand, readFirewall } from '../../../../src/observe/network/firewall.ts'
-import { shellFile } from '../../../../src/base/shell-file.ts'
-import { peersProbe } from '../../../../src/observe/probe/host.ts'
-import { readPeers } from '../../../../src/observe/parse/network.ts'
-import type { ReachedHost } from '../../../../src/observe/state.ts'
-import { cluster, host } from '../samples.ts'
+
+import { shellFile } from '#base/shell-file.ts'
+import { openingCommand, readFirewall } from '#observe/network/firewall.ts'
+import { readPeers } from '#observe/parse/network.ts'
+import { peersProbe } from '#observe/probe/host.ts'
+import type { ReachedHost } from '#observe/state.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../steps/local-script.ts'
+import { cluster, host } from '../samples.ts'
 
 const observeFirewall = shellFile(import.meta.url, '../../../../src/observe/network/read-firewall.sh')
 const of = cluster()

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../../src/deployed/layout.ts'
-import type { ObservedHost, ReachedHost } from '../../../../src/observe/state.ts'
-import { namedAddresses, peersToReach, reachesPeers } from '../../../../src/observe/network/peer-connections.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { namedAddresses, peersToReach, reachesPeers } from '#observe/network/peer-connections.ts'
+import type { ObservedHost, ReachedHost } from '#observe/state.ts'
 import { cluster, etcd, host, memberEntries, stopped } from '../samples.ts'
 
 const of = cluster()

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../../src/deployed/layout.ts'
-import { rejectedSources } from '../../../../src/observe/network/rejected-sources.ts'
-import { makeLeaf } from '../../../../src/pki/leaf.ts'
-import { sansOf } from '../../../../src/pki/sans.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { rejectedSources } from '#observe/network/rejected-sources.ts'
+import { makeLeaf } from '#pki/leaf.ts'
+import { sansOf } from '#pki/sans.ts'
 import { leafRequest, sampleCa } from '../../pki/samples.ts'
 import { cluster, host } from '../samples.ts'
 

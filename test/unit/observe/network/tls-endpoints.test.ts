@@ -1,13 +1,15 @@
-import { createServer as createHttps, type Server as HttpsServer } from 'node:https'
 import { createServer as createHttp, type RequestListener } from 'node:http'
+import { createServer as createHttps, type Server as HttpsServer } from 'node:https'
 import { connect, createServer, type AddressInfo, type Server } from 'node:net'
 import { gzipSync } from 'node:zlib'
+
 import { afterAll, expect, test } from 'vitest'
-import { DeployError } from '../../../../src/base/errors.ts'
-import type { Connection, Host } from '../../../../src/host/host.ts'
-import { makeLeaf } from '../../../../src/pki/leaf.ts'
-import type { KeyPair } from '../../../../src/pki/ca.ts'
-import { observeWire } from '../../../../src/observe/network/tls-endpoints.ts'
+
+import { DeployError } from '#base/errors.ts'
+import type { Connection, Host } from '#host/host.ts'
+import { observeWire } from '#observe/network/tls-endpoints.ts'
+import type { KeyPair } from '#pki/ca.ts'
+import { makeLeaf } from '#pki/leaf.ts'
 import { leafRequest, sampleCa } from '../../pki/samples.ts'
 import { cluster } from '../samples.ts'
 

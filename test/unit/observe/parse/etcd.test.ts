@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { readEtcd } from '../../../../src/observe/parse/etcd.ts'
+
+import { readEtcd } from '#observe/parse/etcd.ts'
 
 const header = '"header":{"cluster_id":204,"member_id":161,"revision":7}'
 const status = (more = ''): string =>

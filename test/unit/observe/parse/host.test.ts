@@ -3,18 +3,20 @@ import { mkdirSync, mkdtempSync, openSync, rmSync, symlinkSync, writeFileSync } 
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import type { HostReading } from '../../../../src/engine/playbook.ts'
-import { layoutOf } from '../../../../src/deployed/layout.ts'
-import { runBlocks } from '../../../../src/host/shell/run.ts'
-import type { Cluster } from '../../../../src/inventory/model.ts'
-import { hostProbe } from '../../../../src/observe/probe/host.ts'
-import { hasWholeMember } from '../../../../src/observe/data/member-data.ts'
-import { readHost } from '../../../../src/observe/parse/host.ts'
-import type { ReachedHost } from '../../../../src/observe/state.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import type { HostReading } from '#engine/playbook.ts'
+import { runBlocks } from '#host/shell/run.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { hasWholeMember } from '#observe/data/member-data.ts'
+import { readHost } from '#observe/parse/host.ts'
+import { hostProbe } from '#observe/probe/host.ts'
+import type { ReachedHost } from '#observe/state.ts'
 import { interpreters, localShell, runOptions } from '../../host/local-shell.ts'
 import { cluster } from '../samples.ts'
-import { clusterOn } from '../../../../src/inventory/paths/cluster-on.ts'
 
 let folder: string
 beforeEach(() => {

@@ -1,11 +1,13 @@
 import { createPrivateKey } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { describe, expect, test } from 'vitest'
-import { exitCode } from '../../../../src/base/errors.ts'
-import { readCertificates, signedBy } from '../../../../src/pki/certificate.ts'
-import { foreignCa } from '../../../../src/pki/foreign/ca.ts'
-import { makeLeaf } from '../../../../src/pki/leaf.ts'
+
+import { exitCode } from '#base/errors.ts'
+import { readCertificates, signedBy } from '#pki/certificate.ts'
+import { foreignCa } from '#pki/foreign/ca.ts'
+import { makeLeaf } from '#pki/leaf.ts'
 import { caExtensions, ecKey, opensslCa } from '../foreign-material.ts'
 import { openssl } from '../openssl.ts'
 import { leafRequest } from '../samples.ts'

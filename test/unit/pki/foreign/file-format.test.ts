@@ -1,7 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
-import { notReadable } from '../../../../src/pki/foreign/file-format.ts'
+
+import { notReadable } from '#pki/foreign/file-format.ts'
 import { caExtensions, opensslCa, passphrase } from '../foreign-material.ts'
 import { openssl } from '../openssl.ts'
 

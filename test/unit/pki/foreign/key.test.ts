@@ -1,12 +1,14 @@
 import { createPrivateKey } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { describe, expect, test, vi } from 'vitest'
-import { exitCode } from '../../../../src/base/errors.ts'
-import { readForeignKey } from '../../../../src/pki/foreign/key.ts'
-import { Secret } from '../../../../src/base/secret.ts'
-import { openssl } from '../openssl.ts'
+
+import { exitCode } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
+import { readForeignKey } from '#pki/foreign/key.ts'
 import { caExtensions, ecKey, opensslCa, passphrase } from '../foreign-material.ts'
+import { openssl } from '../openssl.ts'
 
 const rsa = opensslCa(...caExtensions)
 const ec = opensslCa(...ecKey, ...caExtensions)

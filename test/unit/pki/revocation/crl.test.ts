@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { makeCrl } from '../../../../src/pki/revocation/crl.ts'
-import { makeLeaf } from '../../../../src/pki/leaf.ts'
+
+import { makeLeaf } from '#pki/leaf.ts'
+import { makeCrl } from '#pki/revocation/crl.ts'
 import { openssl, temporaryFile } from '../openssl.ts'
 import { leafRequest, notBefore, sampleCa } from '../samples.ts'
 

@@ -1,10 +1,12 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { describe, expect, test } from 'vitest'
-import { exitCode } from '../../../../src/base/errors.ts'
-import { readCertificate } from '../../../../src/pki/certificate.ts'
-import { crlSignedBy, makeCrl } from '../../../../src/pki/revocation/crl.ts'
-import { readCrl } from '../../../../src/pki/revocation/read-crl.ts'
+
+import { exitCode } from '#base/errors.ts'
+import { readCertificate } from '#pki/certificate.ts'
+import { crlSignedBy, makeCrl } from '#pki/revocation/crl.ts'
+import { readCrl } from '#pki/revocation/read-crl.ts'
 import { caExtensions, opensslCa } from '../foreign-material.ts'
 import { openssl } from '../openssl.ts'
 import { notBefore, sampleCa } from '../samples.ts'

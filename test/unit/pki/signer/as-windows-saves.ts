@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto'
+
 import { openssl, temporaryFile } from '../openssl.ts'
 
 /** One certificate in each form that Windows and its CA produce. */

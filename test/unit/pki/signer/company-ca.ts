@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { openssl, temporaryFolder } from '../openssl.ts'
 
 /** A root and an issuing CA made by OpenSSL, in a directory that no controller has. */

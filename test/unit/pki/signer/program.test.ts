@@ -1,11 +1,13 @@
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { describe, expect, test } from 'vitest'
-import type { Signer } from '../../../../src/inventory/model.ts'
-import { matchesKey } from '../../../../src/pki/certificate.ts'
-import { readCrl } from '../../../../src/pki/revocation/read-crl.ts'
-import { differsFromSigner } from '../../../../src/pki/signer/differs.ts'
+
+import type { Signer } from '#inventory/model.ts'
+import { matchesKey } from '#pki/certificate.ts'
+import { readCrl } from '#pki/revocation/read-crl.ts'
+import { differsFromSigner } from '#pki/signer/differs.ts'
 import { notBefore } from '../samples.ts'
 import { companyCa, withExtensions } from './company-ca.ts'
 import { admin, reopened, server, signedStore, signerOf } from './signed-store.ts'

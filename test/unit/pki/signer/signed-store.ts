@@ -1,8 +1,9 @@
 import { join } from 'node:path'
-import type { Signer } from '../../../../src/inventory/model.ts'
-import type { LeafRequest } from '../../../../src/pki/leaf.ts'
-import { createPki, openPki } from '../../../../src/pki/open.ts'
-import type { PkiStore } from '../../../../src/pki/store.ts'
+
+import type { Signer } from '#inventory/model.ts'
+import type { LeafRequest } from '#pki/leaf.ts'
+import { createPki, openPki } from '#pki/open.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { temporaryFolder } from '../openssl.ts'
 import { leafRequest, notBefore } from '../samples.ts'
 

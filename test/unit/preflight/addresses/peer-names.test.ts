@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { peerNameProblems } from '../../../../src/preflight/addresses/peer-names.ts'
-import type { ObservedHost } from '../../../../src/observe/state.ts'
+
+import type { ObservedHost } from '#observe/state.ts'
+import { peerNameProblems } from '#preflight/addresses/peer-names.ts'
 import { cluster, host } from '../../observe/samples.ts'
 
 /** The messages for node2, which finds node1 at this address. */

@@ -2,14 +2,16 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { layoutOf } from '../../../../src/deployed/layout.ts'
-import { createPki, openPki } from '../../../../src/pki/open.ts'
-import type { PkiStore } from '../../../../src/pki/store.ts'
-import { checkCrlMatch } from '../../../../src/preflight/certificates/crl-match.ts'
-import { notBefore } from '../../pki/samples.ts'
-import { cluster, host } from '../../observe/samples.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { createPki, openPki } from '#pki/open.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { checkCrlMatch } from '#preflight/certificates/crl-match.ts'
 import { errorsOf } from '../../errors-of.ts'
+import { cluster, host } from '../../observe/samples.ts'
+import { notBefore } from '../../pki/samples.ts'
 
 const of = cluster({ tls: { mode: 'mutual' } })
 const { clientCrl } = layoutOf(of)

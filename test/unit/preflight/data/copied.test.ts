@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { checkCopiedData } from '../../../../src/preflight/data/copied.ts'
+
+import { checkCopiedData } from '#preflight/data/copied.ts'
 import { cluster, host, stopped } from '../../observe/samples.ts'
 
 const of = cluster()

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import type { MemberEntry } from '../../../../src/etcd/etcdctl-output.ts'
-import { checkNewerData } from '../../../../src/preflight/data/newer.ts'
-import type { ObservedFile, ObservedHost, ReachedHost } from '../../../../src/observe/state.ts'
+
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import type { ObservedFile, ObservedHost, ReachedHost } from '#observe/state.ts'
+import { checkNewerData } from '#preflight/data/newer.ts'
 import { cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 
 const of = cluster()

@@ -1,21 +1,23 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { closeCluster } from '../../../../src/features/cluster/down/command.ts'
-import { forgetHost, readState } from '../../../../src/session/forget-ended.ts'
-import type { Session } from '../../../../src/session/session.ts'
-import type { RunEvent } from '../../../../src/engine/events.ts'
-import { createPki, openPki } from '../../../../src/pki/open.ts'
-import { sansOf } from '../../../../src/pki/sans.ts'
-import type { PkiStore } from '../../../../src/pki/store.ts'
-import { endedProblems, checkEndedMembers } from '../../../../src/preflight/members/ended.ts'
-import { isObservedStopped, membersByCertificate, membersToRecord } from '../../../../src/desired/recorded-members.ts'
-import type { ObservedHost } from '../../../../src/observe/state.ts'
-import { leafRequest, notBefore } from '../../pki/samples.ts'
-import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
+
+import { isObservedStopped, membersByCertificate, membersToRecord } from '#desired/recorded-members.ts'
+import type { RunEvent } from '#engine/events.ts'
+import { closeCluster } from '#features/cluster/down/command.ts'
+import type { ObservedHost } from '#observe/state.ts'
+import { createPki, openPki } from '#pki/open.ts'
+import { sansOf } from '#pki/sans.ts'
+import type { PkiStore } from '#pki/store.ts'
+import { endedProblems, checkEndedMembers } from '#preflight/members/ended.ts'
+import { forgetHost, readState } from '#session/forget-ended.ts'
+import type { Session } from '#session/session.ts'
+import { openState } from '#state/state.ts'
 import { errorsOf } from '../../errors-of.ts'
-import { openState } from '../../../../src/state/state.ts'
+import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
+import { leafRequest, notBefore } from '../../pki/samples.ts'
 
 let dir: string
 let store: PkiStore
@@ -32,8 +34,8 @@ const seenAs = (parts: Record<string, ObservedHost>, all = of) => ({
 })
 
 test('lists each member of an ended cluster that may still run, with the command that stops it permanently', async () => {
-  await store.rememberFormed({ clusterId: 'cc', token: 't', formedAt: notBefore })
-  await store.close(new Date('2026-11-21T12:00:00Z'), of.nodes.slice(0, 2))
+  await store.records.rememberFormed({ clusterId: 'cc', token: 't', formedAt: notBefore })
+  await store.records.close(new Date('2026-11-21T12:00:00Z'), of.nodes.slice(0, 2))
   const [first, second] = endedProblems(others, store, seenAs({}))
   expect(first).toMatchObject({
     warning: true,
@@ -99,41 +101,41 @@ function session() {
 test('forgets only the host with the given address if it no longer exists', async () => {
   const [node1, node2] = of.nodes.map((node) => ({ ...node, guessed: true as const }))
   if (node1 === undefined || node2 === undefined) throw new Error('no node')
-  await store.rememberFormed({ clusterId: 'cc', token: 't', formedAt: notBefore })
-  await store.close(notBefore, [node1, node2])
+  await store.records.rememberFormed({ clusterId: 'cc', token: 't', formedAt: notBefore })
+  await store.records.close(notBefore, [node1, node2])
   const run = session()
   expect(await forgetHost(run, 'node1')).toBe(false)
   expect(await forgetHost(run, '10.0.0.1')).toBe(true)
   expect(run.notes).toEqual(['10.0.0.1: the member of the ended cluster is no longer recorded'])
-  expect((await openPki(dir, 'prod'))?.ended.map(({ name }) => name)).toEqual(['node2'])
+  expect((await openPki(dir, 'prod'))?.records.ended.map(({ name }) => name)).toEqual(['node2'])
 })
 
 test('a host whose member was removed before the cluster ended is not recorded', async () => {
   const sans = sansOf(['127.0.0.1', '10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.9'])
   await store.issue([{ ...leafRequest({ kind: 'peer', cn: '@members', ...sans }), name: '@members' }])
-  await store.rememberFormed({ clusterId: 'cc', token: 't', formedAt: notBefore })
+  await store.records.rememberFormed({ clusterId: 'cc', token: 't', formedAt: notBefore })
   const ended = seenAs(Object.fromEntries(of.nodes.map(({ name }) => [name, stopped(of, name, { enabled: false })])))
   const run = session()
   await closeCluster(run, ended, seenAs({}))
-  expect((await openPki(dir, 'prod'))?.ended).toEqual([])
+  expect((await openPki(dir, 'prod'))?.records.ended).toEqual([])
   expect(run.notes).toEqual([])
 })
 
 test('a host that still has its member of an ended cluster can join after that member is removed', async () => {
-  await store.rememberFormed({ clusterId: 'old', token: 't', formedAt: notBefore })
-  await store.close(new Date('2026-11-21T12:00:00Z'), of.nodes.slice(0, 1))
+  await store.records.rememberFormed({ clusterId: 'old', token: 't', formedAt: notBefore })
+  await store.records.close(new Date('2026-11-21T12:00:00Z'), of.nodes.slice(0, 1))
   const formed = { cluster: of.name, clusterId: 'old', token: 't', formedAt: '' }
   const before = seenAs({ node1: host(of, 'node1', { formed }), node2: away, node3: away })
   // Until another cluster is formed, the ended one may be resumed.
   expect(checkEndedMembers(before, store)).toEqual([])
-  await store.rememberFormed({ clusterId: 'cc', token: 'u', formedAt: notBefore })
+  await store.records.rememberFormed({ clusterId: 'cc', token: 'u', formedAt: notBefore })
   expect(errorsOf(checkEndedMembers(before, store))).toMatchObject([
     { host: 'node1', message: expect.stringMatching(/member of the cluster that ended on 2026-11-21/) },
   ])
   const run = session()
   await closeCluster(run, seenAs({ node1: disabled, node2: away, node3: away }), before)
   const reopened = await openPki(dir, 'prod')
-  expect([reopened?.formed?.clusterId, reopened?.ended, run.notes]).toEqual(['cc', [], []])
+  expect([reopened?.records.formed?.clusterId, reopened?.records.ended, run.notes]).toEqual(['cc', [], []])
 })
 
 test('a member that an old inventory lacks stays recorded while etcd lists it', () => {

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest'
-import type { PkiStore } from '../../../../src/pki/store.ts'
-import { leftOutMembers } from '../../../../src/preflight/members/left-out.ts'
+
+import type { PkiStore } from '#pki/store.ts'
+import { leftOutMembers } from '#preflight/members/left-out.ts'
 import { cluster, etcd, host } from '../../observe/samples.ts'
 
 const of = cluster()
-const store = { formed: { members: of.nodes } } as unknown as PkiStore
+const store = { records: { formed: { members: of.nodes } } } as unknown as PkiStore
 const edited = { ...of, nodes: of.nodes.slice(0, 2) }
 const waiting = etcd(of, 'node1', { healthy: false, members: undefined }, { leader: undefined })
 const observed = { hosts: new Map([['node1', host(of, 'node1', { etcd: waiting })]]) }

@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest'
-import type { MemberEntry } from '../../../../src/etcd/etcdctl-output.ts'
-import { layoutOf } from '../../../../src/deployed/layout.ts'
-import type { Cluster } from '../../../../src/inventory/model.ts'
-import { membershipProblems } from '../../../../src/preflight/members/membership.ts'
-import type { ObservedFile } from '../../../../src/observe/state.ts'
-import { cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ObservedFile } from '#observe/state.ts'
+import { membershipProblems } from '#preflight/members/membership.ts'
 import { desiredState } from '../../desired/samples.ts'
 import { errorsOf } from '../../errors-of.ts'
+import { cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 
 const of = cluster()
 const unwanted = 'or, if the member is no longer needed: etcd-deploy member remove'

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 
-import { withoutNode } from '../../../../src/inventory/without-node.ts'
-import { memberText, unlistedAdvice, unlistedMembers } from '../../../../src/preflight/members/unlisted.ts'
-import type { ObservedState } from '../../../../src/observe/state.ts'
+import { withoutNode } from '#inventory/without-node.ts'
+import type { ObservedState } from '#observe/state.ts'
+import { memberText, unlistedAdvice, unlistedMembers } from '#preflight/members/unlisted.ts'
 import { cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 
 const of = cluster()

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest'
-import type { MemberEntry } from '../../../../src/etcd/etcdctl-output.ts'
-import type { Cluster } from '../../../../src/inventory/model.ts'
-import { checkQuorumToRemove } from '../../../../src/preflight/quorum/members.ts'
-import type { ObservedHost, ObservedState } from '../../../../src/observe/state.ts'
-import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
+
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ObservedHost, ObservedState } from '#observe/state.ts'
+import { checkQuorumToRemove } from '#preflight/quorum/members.ts'
 import { errorsOf } from '../../errors-of.ts'
+import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 
 const of = cluster()
 

@@ -1,11 +1,12 @@
 import { describe, expect, test } from 'vitest'
-import type { Change } from '../../../../src/engine/playbook.ts'
-import type { MemberEntry } from '../../../../src/etcd/etcdctl-output.ts'
-import type { Cluster } from '../../../../src/inventory/model.ts'
-import { guard, checkStopWhileCorrupt, guardWhileCorrupt } from '../../../../src/preflight/quorum/restart.ts'
-import type { ObservedHost, ObservedState } from '../../../../src/observe/state.ts'
-import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
+
+import type { Change } from '#engine/playbook.ts'
+import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import type { Cluster } from '#inventory/model.ts'
+import type { ObservedHost, ObservedState } from '#observe/state.ts'
+import { guard, checkStopWhileCorrupt, guardWhileCorrupt } from '#preflight/quorum/restart.ts'
 import { errorsOf, refusalOf } from '../../errors-of.ts'
+import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 
 const three = ofSize(3)
 

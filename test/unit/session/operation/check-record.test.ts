@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 
-import type { OperationRecord } from '../../../../src/engine/operation.ts'
-import { withoutNode } from '../../../../src/inventory/without-node.ts'
-import type { Cluster, Node } from '../../../../src/inventory/model.ts'
-import { checkRecord } from '../../../../src/session/operation/run.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { withoutNode } from '#inventory/without-node.ts'
+import { checkRecord } from '#session/operation/run.ts'
 import { cluster, etcd, host, memberEntries } from '../../observe/samples.ts'
 
 const of = cluster()

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 
-import type { OperationRecord } from '../../../../src/engine/operation.ts'
-import { layoutOf } from '../../../../src/deployed/layout.ts'
-import type { Cluster, Endpoints } from '../../../../src/inventory/model.ts'
-import { changeBackLine } from '../../../../src/features/addresses/change-line.ts'
-import { progressOf } from '../../../../src/session/operation/registry.ts'
-import type { ObservedHost, ReachedHost, ObservedState } from '../../../../src/observe/state.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import { changeBackLine } from '#features/addresses/change-line.ts'
+import type { Cluster, Endpoints } from '#inventory/model.ts'
+import type { ObservedHost, ReachedHost, ObservedState } from '#observe/state.ts'
+import { progressOf } from '#session/operation/registry.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 
 const of = cluster()

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { isFresh } from '../../../../src/features/backups/before-change.ts'
-import { namingUseBackup, refuseWrongFlags } from '../../../../src/session/operation/snapshot-before.ts'
+
+import { isFresh } from '#features/backups/before-change.ts'
+import { namingUseBackup, refuseWrongFlags } from '#session/operation/snapshot-before.ts'
 
 function notesOfDownload(seconds: number): string[] {
   const notes: string[] = []

@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { onceInstalled, textFile } from '#desired/file.ts'
+import { askingBeforeOlderFiles } from '#session/stages/ask-before-older-files.ts'
+import { hostsProvider } from '#session/stages/hosts-provider.ts'
 import restart from '../../../../playbooks/restart.ts'
 import rotateCerts from '../../../../playbooks/rotate-certs.ts'
 import tlsEnable from '../../../../playbooks/tls-enable.ts'
 import up from '../../../../playbooks/up.ts'
-import { askingBeforeOlderFiles } from '../../../../src/session/stages/ask-before-older-files.ts'
-import { layoutOf } from '../../../../src/deployed/layout.ts'
-import { onceInstalled, textFile } from '../../../../src/desired/file.ts'
-import { hostsProvider } from '../../../../src/session/stages/hosts-provider.ts'
 import { cluster, host } from '../../observe/samples.ts'
 
 const of = cluster()

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 
-import type { HostReading } from '../../../../src/engine/playbook.ts'
-import { recoveryProbe } from '../../../../src/features/addresses/probe.ts'
-import { upgrading } from '../../../../src/features/upgrade/recorded.ts'
-import { reached } from '../../../../src/observe/state.ts'
-import type { ClusterChange } from '../../../../src/session/stages/cluster-change.ts'
-import { EtcdProvider } from '../../../../src/session/stages/etcd-provider.ts'
-import { openState } from '../../../../src/state/state.ts'
+import type { HostReading } from '#engine/playbook.ts'
+import { recoveryProbe } from '#features/addresses/probe.ts'
+import { upgrading } from '#features/upgrade/recorded.ts'
+import { reached } from '#observe/state.ts'
+import type { ClusterChange } from '#session/stages/cluster-change.ts'
+import { EtcdProvider } from '#session/stages/etcd-provider.ts'
+import { openState } from '#state/state.ts'
 import { cluster } from '../../observe/samples.ts'
 
 const of = cluster()

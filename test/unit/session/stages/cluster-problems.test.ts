@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import type { ReachedHost } from '../../../../src/observe/state.ts'
-import type { ProviderOptions } from '../../../../src/session/stages/cluster-change.ts'
-import { clusterProblems } from '../../../../src/session/stages/cluster-problems.ts'
+
+import type { ReachedHost } from '#observe/state.ts'
+import type { ProviderOptions } from '#session/stages/cluster-change.ts'
+import { clusterProblems } from '#session/stages/cluster-problems.ts'
 import { cluster, host, stopped } from '../../observe/samples.ts'
 
 const three = cluster()

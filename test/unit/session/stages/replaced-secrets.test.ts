@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { Secret } from '../../../../src/base/secret.ts'
-import { recordSecrets, refuseReplacedSecrets } from '../../../../src/session/stages/replaced-secrets.ts'
+
+import { Secret } from '#base/secret.ts'
+import { recordSecrets, refuseReplacedSecrets } from '#session/stages/replaced-secrets.ts'
 import { twoControllers } from '../../features/state/controllers.ts'
 import { dialog } from '../../features/state/team.ts'
 

@@ -1,5 +1,6 @@
 import { test } from 'vitest'
-import { shellFile } from '../../../../src/base/shell-file.ts'
+
+import { shellFile } from '#base/shell-file.ts'
 import { putPrograms, runHere, temporaryFolder } from '../local-script.ts'
 
 const beginJob = shellFile(import.meta.url, '../../../../src/steps/scripts/begin-job.sh')

@@ -1,7 +1,9 @@
 import { mkdir, readdir, utimes, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
-import { archiveEmptyLog } from '../../../../src/steps/scripts/start-and-restart.ts'
+
+import { archiveEmptyLog } from '#steps/scripts/start-and-restart.ts'
 import { putPrograms, runHere, temporaryFolder } from '../local-script.ts'
 
 /** The first records of a log file of etcd 3.6: a checksum, the IDs of cluster and member, and an empty snapshot. */

@@ -2,10 +2,12 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { describe, test, type TestContext } from 'vitest'
-import { shellFile } from '../../../../src/base/shell-file.ts'
-import { runBlocks } from '../../../../src/host/shell/run.ts'
-import { startMember } from '../../../../src/steps/scripts/start-and-restart.ts'
+
+import { shellFile } from '#base/shell-file.ts'
+import { runBlocks } from '#host/shell/run.ts'
+import { startMember } from '#steps/scripts/start-and-restart.ts'
 import { localShell, runOptions } from '../../host/local-shell.ts'
 import { putPrograms, temporaryFolder } from '../local-script.ts'
 

@@ -1,17 +1,19 @@
-import { mkdir, readFile, readdir, symlink, writeFile } from 'node:fs/promises'
-import { createHash, randomBytes } from 'node:crypto'
 import { execFileSync, spawn } from 'node:child_process'
+import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
+import { mkdir, readFile, readdir, symlink, writeFile } from 'node:fs/promises'
 import { connect, createServer, type AddressInfo } from 'node:net'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import type { FilePut } from '../../../../src/host/host.ts'
-import { restartMember, restartStuckMember, startMember } from '../../../../src/steps/scripts/start-and-restart.ts'
+
+import { startLearner } from '#features/members/add-steps.ts'
+import { upgradeMember } from '#features/upgrade/steps.ts'
+import type { FilePut } from '#host/host.ts'
+import { restartMember, restartStuckMember, startMember } from '#steps/scripts/start-and-restart.ts'
 import { putPrograms, runHere, temporaryFolder } from '../local-script.ts'
-import { startLearner } from '../../../../src/features/members/add-steps.ts'
-import { upgradeMember } from '../../../../src/features/upgrade/steps.ts'
 
 /**
  * A fake host. systemctl keeps the PID of the member in a file, and each restart uses the next PID of `pids`. A start fails if the settings

@@ -2,11 +2,11 @@ import { PassThrough } from 'node:stream'
 
 import { beforeEach, expect, test, vi } from 'vitest'
 
-import type { RunEvent } from '../../../../src/engine/events.ts'
-import type { Renderer } from '../../../../src/ui/renderer.ts'
-import { noColors } from '../../../../src/ui/colors.ts'
-import { clean } from '../../../../src/ui/text.ts'
-import { terminalRenderer } from '../../../../src/ui/terminal/renderer.ts'
+import type { RunEvent } from '#engine/events.ts'
+import { noColors } from '#ui/colors.ts'
+import type { Renderer } from '#ui/renderer.ts'
+import { terminalRenderer } from '#ui/terminal/renderer.ts'
+import { clean } from '#ui/text.ts'
 
 let written: string
 let renderer: Renderer

@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 
-import { suggest } from '../../../../src/base/suggest.ts'
-import type { RunEvent } from '../../../../src/engine/events.ts'
-import { noColors } from '../../../../src/ui/colors.ts'
-import { widthOf } from '../../../../src/ui/text.ts'
-import { newBlock, type Block } from '../../../../src/ui/terminal/block.ts'
-import type { Screen } from '../../../../src/ui/terminal/row.ts'
-import { updateBlock } from '../../../../src/ui/terminal/update-block.ts'
-import { view } from '../../../../src/ui/terminal/view.ts'
+import { suggest } from '#base/suggest.ts'
+import type { RunEvent } from '#engine/events.ts'
+import { noColors } from '#ui/colors.ts'
+import { newBlock, type Block } from '#ui/terminal/block.ts'
+import type { Screen } from '#ui/terminal/row.ts'
+import { updateBlock } from '#ui/terminal/update-block.ts'
+import { view } from '#ui/terminal/view.ts'
+import { widthOf } from '#ui/text.ts'
 
 const MiB = 2 ** 20
 const nodes = ['node1', 'node2', 'node3']

@@ -1,4 +1,4 @@
-import { bytesText } from '../../../../ui/units.ts'
+import { bytesText } from '#ui/units.ts'
 import type { Cause, Suspect } from '../../cause.ts'
 import { countOf, hostsOf, longestMs, mostly, rate, type Facts, type Sign } from '../../facts.ts'
 import { busiest } from '../../load.ts'

@@ -1,4 +1,4 @@
-import { bytesText, countText } from '../../../../ui/units.ts'
+import { bytesText, countText } from '#ui/units.ts'
 import type { Cause, Suspect } from '../../cause.ts'
 import { rate } from '../../facts.ts'
 import { busiest } from '../../load.ts'

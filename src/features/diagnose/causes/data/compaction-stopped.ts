@@ -1,5 +1,5 @@
-import { suggest } from '../../../../base/suggest.ts'
-import { historyGrows } from '../../../status/api.ts'
+import { suggest } from '#base/suggest.ts'
+import { historyGrows } from '#features/status/api.ts'
 import type { Cause } from '../../cause.ts'
 import type { Facts } from '../../facts.ts'
 import { writerText } from '../../load.ts'

@@ -1,5 +1,5 @@
-import { suggest } from '../../../../base/suggest.ts'
-import { notableBytes } from '../../../../etcd/quota.ts'
+import { suggest } from '#base/suggest.ts'
+import { notableBytes } from '#etcd/quota.ts'
 import type { Cause } from '../../cause.ts'
 import { spaceText } from '../../signs/space.ts'
 

@@ -1,5 +1,5 @@
-import { suggest } from '../../../../base/suggest.ts'
-import { nearlyFull } from '../../../../etcd/quota.ts'
+import { suggest } from '#base/suggest.ts'
+import { nearlyFull } from '#etcd/quota.ts'
 import type { Cause } from '../../cause.ts'
 import { rate } from '../../facts.ts'
 import { writerText } from '../../load.ts'

@@ -1,4 +1,4 @@
-import { countText } from '../../../../ui/units.ts'
+import { countText } from '#ui/units.ts'
 import type { Cause } from '../../cause.ts'
 import { rate } from '../../facts.ts'
 import { ranked, sum } from '../../numbers.ts'

@@ -1,4 +1,4 @@
-import { bytesText } from '../../../../ui/units.ts'
+import { bytesText } from '#ui/units.ts'
 import type { Cause, Suspect } from '../../cause.ts'
 import { walFileBytes } from '../../signs/space.ts'
 import { bursts } from '../../spans.ts'

@@ -1,4 +1,4 @@
-import { countText } from '../../../../ui/units.ts'
+import { countText } from '#ui/units.ts'
 import type { Cause, Suspect } from '../../cause.ts'
 import { countOf, hostsOf, longestMs, type Facts, type Sign } from '../../facts.ts'
 import { highest, sum } from '../../numbers.ts'

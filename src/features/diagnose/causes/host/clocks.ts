@@ -1,4 +1,4 @@
-import { countText } from '../../../../ui/units.ts'
+import { countText } from '#ui/units.ts'
 import type { Cause, Suspect } from '../../cause.ts'
 import { longestMs, type Facts } from '../../facts.ts'
 import { commonEnds } from '../../signs/links.ts'

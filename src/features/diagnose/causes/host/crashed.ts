@@ -1,5 +1,5 @@
-import { suggest } from '../../../../base/suggest.ts'
-import { countText } from '../../../../ui/units.ts'
+import { suggest } from '#base/suggest.ts'
+import { countText } from '#ui/units.ts'
 import type { Cause, Suspect } from '../../cause.ts'
 import { countOf, type Facts } from '../../facts.ts'
 import { bursts, overlaps } from '../../spans.ts'

@@ -1,4 +1,4 @@
-import { bytesText } from '../../../../ui/units.ts'
+import { bytesText } from '#ui/units.ts'
 import type { Cause, Suspect } from '../../cause.ts'
 import { ranked } from '../../numbers.ts'
 import { numberText } from '../../wording.ts'

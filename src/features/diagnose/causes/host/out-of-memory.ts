@@ -1,4 +1,4 @@
-import { bytesText } from '../../../../ui/units.ts'
+import { bytesText } from '#ui/units.ts'
 import type { Cause, Suspect } from '../../cause.ts'
 import { bursts, during } from '../../spans.ts'
 import { clockText } from '../../wording.ts'

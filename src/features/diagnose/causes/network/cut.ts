@@ -1,4 +1,4 @@
-import { suggest } from '../../../../base/suggest.ts'
+import { suggest } from '#base/suggest.ts'
 import type { Cause, Suspect } from '../../cause.ts'
 import { countOf, hostsOf } from '../../facts.ts'
 import type { EventKind } from '../../recording.ts'

@@ -1,4 +1,4 @@
-import { suggest } from '../../../../base/suggest.ts'
+import { suggest } from '#base/suggest.ts'
 import type { Cause } from '../../cause.ts'
 import { commonEnds, linksIn } from '../../signs/links.ts'
 import { listText, msText } from '../../wording.ts'

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { shellFile } from '../../../../../src/base/shell-file.ts'
+
+import { shellFile } from '#base/shell-file.ts'
 import { runHere, temporaryFolder } from '../../../steps/local-script.ts'
 
 const script = shellFile(import.meta.url, '../../../../../src/features/backups/info/need-readable.sh')

@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
+
 import { expect, test } from 'vitest'
 
 const job = readFileSync(new URL('../../../../../src/features/backups/job/job.sh', import.meta.url), 'utf8')

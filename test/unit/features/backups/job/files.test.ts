@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
-import { Secret } from '../../../../../src/base/secret.ts'
-import { desiredFeatureFiles } from '../../../../../src/desired/feature-files.ts'
-import type { Cluster } from '../../../../../src/inventory/model.ts'
-import { clusterOn } from '../../../../../src/inventory/paths/cluster-on.ts'
-import { hostProbe } from '../../../../../src/observe/probe/host.ts'
+
+import { Secret } from '#base/secret.ts'
+import { desiredFeatureFiles } from '#desired/feature-files.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { hostProbe } from '#observe/probe/host.ts'
 import { cluster } from '../../../observe/samples.ts'
 
 const copying = cluster({

@@ -1,7 +1,9 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+
 import { expect, onTestFinished, test } from 'vitest'
-import { copyPaths } from '../../../../../src/inventory/paths/copy-paths.ts'
-import { shellFile } from '../../../../../src/base/shell-file.ts'
+
+import { shellFile } from '#base/shell-file.ts'
+import { copyPaths } from '#inventory/paths/copy-paths.ts'
 import { runHere, temporaryFolder } from '../../../steps/local-script.ts'
 
 const functions = [

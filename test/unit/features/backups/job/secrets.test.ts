@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import type { ObservedFile } from '../../../../../src/observe/state.ts'
-import { removeBackupTimer } from '../../../../../src/features/backups/job/steps.ts'
+
+import { jobLayoutOf } from '#features/backups/job/layout.ts'
+import { removeBackupTimer } from '#features/backups/job/steps.ts'
+import type { ObservedFile } from '#observe/state.ts'
 import { cluster, host } from '../../../observe/samples.ts'
-import { jobLayoutOf } from '../../../../../src/features/backups/job/layout.ts'
 
 const of = cluster({
   backup: { every: '6h', copyWith: ['cp', '{file}', '{secrets}/pw'], secrets: { pw: { env: 'PW' } } },

@@ -2,8 +2,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
+
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { unpackedSnapshot } from '../../../../../src/features/past/backups/unpack.ts'
+
+import { unpackedSnapshot } from '#features/past/backups/unpack.ts'
 
 let folder: string
 beforeEach(() => {

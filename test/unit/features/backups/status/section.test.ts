@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
-import type { BackupJson, ListedHost } from '../../../../../src/features/past/backups/backup-model.ts'
-import { noColors } from '../../../../../src/ui/colors.ts'
+
+import { jobLayoutOf } from '#features/backups/job/layout.ts'
+import { backupsSection } from '#features/backups/status/section.ts'
+import type { BackupJson, ListedHost } from '#features/past/backups/backup-model.ts'
+import { noColors } from '#ui/colors.ts'
 import { cluster, host, reading } from '../../../observe/samples.ts'
-import { backupAt, diskWith } from '../samples.ts'
-import { jobLayoutOf } from '../../../../../src/features/backups/job/layout.ts'
 import { statusOf, statusText } from '../../status/with-sections.ts'
-import { backupsSection } from '../../../../../src/features/backups/status/section.ts'
+import { backupAt, diskWith } from '../samples.ts'
 
 const plain = cluster({ backup: { every: '6h', test: '7d' } })
 const copying = cluster({ backup: { every: '6h', copyWith: ['cp', '{file}', '/mnt/{name}'] } })

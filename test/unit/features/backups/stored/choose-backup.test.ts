@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
-import { clientUrls } from '../../../../../src/inventory/network/urls.ts'
-import type { BackupJson } from '../../../../../src/features/past/backups/backup-model.ts'
-import { keepProblems } from '../../../../../src/features/backups/stored/backup-space.ts'
-import { backupRemarks, newestFirst, newestGood } from '../../../../../src/features/past/backups/choose-backup.ts'
-import { parseBackups } from '../../../../../src/features/past/backups/parse-backups.ts'
+
+import { keepProblems } from '#features/backups/stored/backup-space.ts'
+import type { BackupJson } from '#features/past/backups/backup-model.ts'
+import { backupRemarks, newestFirst, newestGood } from '#features/past/backups/choose-backup.ts'
+import { parseBackups } from '#features/past/backups/parse-backups.ts'
+import { clientUrls } from '#inventory/network/urls.ts'
 import { cluster } from '../../../observe/samples.ts'
 import { backupAt, diskWith } from '../samples.ts'
 

@@ -1,7 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+
 import { expect, onTestFinished, test } from 'vitest'
-import { copiedBackups, copiesIn } from '../../../../../src/features/past/backups/copies.ts'
+
+import { copiedBackups, copiesIn } from '#features/past/backups/copies.ts'
 import { cluster } from '../../../observe/samples.ts'
 import { temporaryFolder } from '../../../steps/local-script.ts'
 

@@ -1,8 +1,10 @@
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createSecureContext } from 'node:tls'
+
 import { beforeEach, expect, test } from 'vitest'
-import { readCertificate } from '../../../../../src/pki/certificate.ts'
+
+import { readCertificate } from '#pki/certificate.ts'
 import { madePki, site } from './run.ts'
 import type { Site } from './run.ts'
 

@@ -1,11 +1,13 @@
 import { existsSync, mkdirSync, readFileSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { beforeEach, describe, expect, test } from 'vitest'
-import { matchesKey, readCertificate, readCertificates, signedBy } from '../../../../../src/pki/certificate.ts'
-import type { Certificate } from '../../../../../src/pki/certificate.ts'
-import { openPki } from '../../../../../src/pki/open.ts'
-import type { PkiStore } from '../../../../../src/pki/store.ts'
-import { Secret } from '../../../../../src/base/secret.ts'
+
+import { Secret } from '#base/secret.ts'
+import { matchesKey, readCertificate, readCertificates, signedBy } from '#pki/certificate.ts'
+import type { Certificate } from '#pki/certificate.ts'
+import { openPki } from '#pki/open.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { openssl } from '../../../pki/openssl.ts'
 import { notBefore } from '../../../pki/samples.ts'
 import { madePki, site } from './run.ts'

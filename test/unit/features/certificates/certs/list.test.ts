@@ -1,11 +1,13 @@
 import { join } from 'node:path'
+
 import { beforeEach, describe, expect, test } from 'vitest'
-import { certificateEntries } from '../../../../../src/features/certificates/certs/entries.ts'
-import type { ObservedCertificate } from '../../../../../src/features/certificates/certs/entry.ts'
-import { dueEntries } from '../../../../../src/features/certificates/certs/list-json.ts'
-import type { Certificate } from '../../../../../src/pki/certificate.ts'
-import type { LeafKind } from '../../../../../src/pki/leaf.ts'
-import type { PkiStore } from '../../../../../src/pki/store.ts'
+
+import { certificateEntries } from '#features/certificates/certs/entries.ts'
+import type { ObservedCertificate } from '#features/certificates/certs/entry.ts'
+import { dueEntries } from '#features/certificates/certs/list-json.ts'
+import type { Certificate } from '#pki/certificate.ts'
+import type { LeafKind } from '#pki/leaf.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { leafRequest, notBefore, sampleCa } from '../../../pki/samples.ts'
 import { madePki, site } from './run.ts'
 import type { Site } from './run.ts'
@@ -225,7 +227,7 @@ describe('certs list', () => {
   })
 
   test('accepts the inventory as an argument', async () => {
-    const { main } = await import('../../../../../src/cli/main.ts')
+    const { main } = await import('#cli/main.ts')
     expect(await main(['certs', 'list', join(at.folder, 'none.mjs')])).toBe(2)
   })
 })

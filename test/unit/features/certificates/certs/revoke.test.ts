@@ -1,8 +1,10 @@
 import { join } from 'node:path'
+
 import { beforeEach, describe, expect, test } from 'vitest'
-import { openPki } from '../../../../../src/pki/open.ts'
-import { readCrl } from '../../../../../src/pki/revocation/read-crl.ts'
-import type { PkiStore } from '../../../../../src/pki/store.ts'
+
+import { openPki } from '#pki/open.ts'
+import { readCrl } from '#pki/revocation/read-crl.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { leafRequest, notBefore, sampleCa } from '../../../pki/samples.ts'
 import { madePki, site } from './run.ts'
 import type { Site } from './run.ts'

@@ -1,9 +1,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { vi } from 'vitest'
-import { main } from '../../../../../src/cli/main.ts'
-import { createPki } from '../../../../../src/pki/open.ts'
-import type { PkiStore } from '../../../../../src/pki/store.ts'
+
+import { main } from '#cli/main.ts'
+import { createPki } from '#pki/open.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { temporaryFolder } from '../../../pki/openssl.ts'
 import { notBefore } from '../../../pki/samples.ts'
 

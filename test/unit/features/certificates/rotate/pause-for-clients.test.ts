@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { reasonsToPause } from '../../../../../src/features/certificates/rotate/pause-for-clients.ts'
+
+import { reasonsToPause } from '#features/certificates/rotate/pause-for-clients.ts'
 import { minimal, resolved } from '../../../inventory/samples.ts'
 
 const deliver = { to: ['db1'], directory: '/etc/app' }

@@ -1,14 +1,15 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, expect, test, vi } from 'vitest'
 
-import { rotateCerts } from '../../../../../src/features/certificates/rotate/command.ts'
-import { exitCode } from '../../../../../src/base/errors.ts'
-import { connectAll } from '../../../../../src/host/connect.ts'
-import { createPki, openPki } from '../../../../../src/pki/open.ts'
+import { exitCode } from '#base/errors.ts'
+import { rotateCerts } from '#features/certificates/rotate/command.ts'
+import { connectAll } from '#host/connect.ts'
+import { createPki, openPki } from '#pki/open.ts'
 
-vi.mock('../../../../../src/host/connect.ts')
+vi.mock('#host/connect.ts')
 
 const folder = mkdtempSync(join(tmpdir(), 'rotate-ca-'))
 afterEach(() => {

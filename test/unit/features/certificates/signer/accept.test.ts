@@ -1,10 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
-import { signerStatus } from '../../../../../src/features/certificates/signer/status.ts'
-import { loadInventory } from '../../../../../src/inventory/load.ts'
-import { readCertificate } from '../../../../../src/pki/certificate.ts'
-import { loadRequest } from '../../../../../src/pki/signer/pending.ts'
+
+import { signerStatus } from '#features/certificates/signer/status.ts'
+import { loadInventory } from '#inventory/load.ts'
+import { readCertificate } from '#pki/certificate.ts'
+import { loadRequest } from '#pki/signer/pending.ts'
 import { temporaryFile } from '../../../pki/openssl.ts'
 import { asWindowsSaves } from '../../../pki/signer/as-windows-saves.ts'
 import { companyCa, withExtensions } from '../../../pki/signer/company-ca.ts'

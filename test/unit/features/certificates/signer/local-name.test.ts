@@ -1,12 +1,14 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { etcdctlWrapper } from '#deployed/service/etcdctl-wrapper.ts'
+import { dialLine } from '#desired/local-dial.ts'
+import { sansOf } from '#pki/sans.ts'
 import { rotateCa, withLocalNames } from '../../../../../playbooks/rotate-ca.ts'
-import { dialLine } from '../../../../../src/desired/local-dial.ts'
-import { layoutOf } from '../../../../../src/deployed/layout.ts'
-import { etcdctlWrapper } from '../../../../../src/deployed/service/etcdctl-wrapper.ts'
-import { sansOf } from '../../../../../src/pki/sans.ts'
 import { desiredState } from '../../../desired/samples.ts'
 import { cluster, host } from '../../../observe/samples.ts'
 import { temporaryFolder } from '../../../pki/openssl.ts'

@@ -1,6 +1,8 @@
 import { execFileSync } from 'node:child_process'
+
 import { expect, test } from 'vitest'
-import { clientSettings } from '../../../../../src/features/clients/endpoints/client-settings.ts'
+
+import { clientSettings } from '#features/clients/endpoints/client-settings.ts'
 
 const access = {
   endpoints: ['https://10.0.0.1:2379', 'https://[fd00::1]:2379'],

@@ -1,8 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
+
+import { openPki } from '#pki/open.ts'
 import { toldBy, type Told } from '../../../cli/local-hosts.ts'
-import { openPki } from '../../../../../src/pki/open.ts'
 import { notBefore } from '../../../pki/samples.ts'
 import { madePki, site, type Site } from '../../certificates/certs/run.ts'
 

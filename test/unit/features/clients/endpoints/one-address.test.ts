@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { dnsRecords } from '../../../../../src/features/clients/endpoints/dns-records.ts'
-import { haproxyConfig, listenPlace, listenWarnings } from '../../../../../src/features/clients/endpoints/haproxy.ts'
+
+import { dnsRecords } from '#features/clients/endpoints/dns-records.ts'
+import { haproxyConfig, listenPlace, listenWarnings } from '#features/clients/endpoints/haproxy.ts'
 import { minimal, resolved } from '../../../inventory/samples.ts'
 
 const files = { caFile: '/my keys/ca.crt', certFile: '/k/h.crt' }

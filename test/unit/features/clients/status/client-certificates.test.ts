@@ -1,9 +1,7 @@
 import { expect, test } from 'vitest'
-import {
-  clientCertificates,
-  clientCertificatesSection,
-} from '../../../../../src/features/clients/status/client-certificates.ts'
-import { keepHandedOut, noteExported } from '../../../../../src/pki/certificate-at-client.ts'
+
+import { clientCertificates, clientCertificatesSection } from '#features/clients/status/client-certificates.ts'
+import { keepHandedOut, noteExported } from '#pki/certificate-at-client.ts'
 import { minimal, resolved } from '../../../inventory/samples.ts'
 import { reading } from '../../../observe/samples.ts'
 import { leafRequest, notBefore } from '../../../pki/samples.ts'

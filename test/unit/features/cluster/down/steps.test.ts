@@ -1,14 +1,16 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { layoutOf } from '../../../../../src/deployed/layout.ts'
-import { managedHeader } from '../../../../../src/deployed/service/unit.ts'
-import type { Script } from '../../../../../src/host/host.ts'
-import type { Cluster, Paths } from '../../../../../src/inventory/model.ts'
-import { removeFiles, archiveData, disableMember } from '../../../../../src/features/cluster/down/steps.ts'
-import type { ObservedFile, ReachedHost } from '../../../../../src/observe/state.ts'
-import type { DesiredState } from '../../../../../src/desired/state.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { managedHeader } from '#deployed/service/unit.ts'
+import type { DesiredState } from '#desired/state.ts'
+import { removeFiles, archiveData, disableMember } from '#features/cluster/down/steps.ts'
+import type { Script } from '#host/host.ts'
+import type { Cluster, Paths } from '#inventory/model.ts'
+import type { ObservedFile, ReachedHost } from '#observe/state.ts'
 import { cluster, host, stopped } from '../../../observe/samples.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../../steps/local-script.ts'
 

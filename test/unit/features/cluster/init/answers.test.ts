@@ -1,9 +1,11 @@
 import { homedir } from 'node:os'
 import { join } from 'node:path'
+
 import { describe, expect, test } from 'vitest'
-import { answersOf, type InitOptions } from '../../../../../src/editing/answers.ts'
-import type { DeployError } from '../../../../../src/base/errors.ts'
-import { examineInventory } from '../../../../../src/inventory/resolve.ts'
+
+import type { DeployError } from '#base/errors.ts'
+import { answersOf, type InitOptions } from '#editing/answers.ts'
+import { examineInventory } from '#inventory/resolve.ts'
 
 const file = '/srv/prod/inventory.ts'
 

@@ -1,13 +1,15 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+
+import { Secret } from '#base/secret.ts'
+import type { InitOptions } from '#editing/answers.ts'
+import { init } from '#features/cluster/init/command.ts'
+import { tryHosts } from '#features/cluster/init/try-hosts.ts'
+import { loadInventory } from '#inventory/load.ts'
 import { ed25519Pair } from '../../../../instruments/ed25519-pair.ts'
-import type { InitOptions } from '../../../../../src/editing/answers.ts'
-import { init } from '../../../../../src/features/cluster/init/command.ts'
-import { tryHosts } from '../../../../../src/features/cluster/init/try-hosts.ts'
-import { loadInventory } from '../../../../../src/inventory/load.ts'
-import { Secret } from '../../../../../src/base/secret.ts'
 import { factorServer, hostKey, nobodyThere } from '../../../host/ssh-server.ts'
 import { minimal, resolved } from '../../../inventory/samples.ts'
 

@@ -1,8 +1,10 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { addTypesOf, ownInstallation } from '../../../../../src/features/cluster/init/editor-help.ts'
+
+import { addTypesOf, ownInstallation } from '#features/cluster/init/editor-help.ts'
 
 let home: string
 let site: string

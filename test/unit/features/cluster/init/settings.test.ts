@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { initialSettings } from '../../../../../src/features/cluster/init/settings.ts'
-import { checkSettings } from '../../../../../src/etcd/settings/settings.ts'
+
+import { checkSettings } from '#etcd/settings/settings.ts'
+import { initialSettings } from '#features/cluster/init/settings.ts'
 
 const atStart = { 'experimental-initial-corrupt-check': 'true' }
 const gates = { 'feature-gates': 'InitialCorruptCheck=true,CompactHashCheck=true' }

@@ -1,8 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { inventory } from '../../../../../src/features/cluster/inventory/command.ts'
+
+import { inventory } from '#features/cluster/inventory/command.ts'
 
 let directory: string
 let output = { stdout: '', stderr: '' }

@@ -2,15 +2,16 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 
-import { runPlaybook } from '../../../../../src/features/cluster/run/command.ts'
-import type { RunEvent } from '../../../../../src/engine/events.ts'
-import { connectAll } from '../../../../../src/host/connect.ts'
-import { loadInventory } from '../../../../../src/inventory/load.ts'
+import type { RunEvent } from '#engine/events.ts'
+import { runPlaybook } from '#features/cluster/run/command.ts'
+import { connectAll } from '#host/connect.ts'
+import { loadInventory } from '#inventory/load.ts'
 import { FakeCluster } from '../../../cli/fake-cluster.ts'
 
-vi.mock('../../../../../src/host/connect.ts')
+vi.mock('#host/connect.ts')
 
 const chrony = fileURLToPath(new URL('../../../../../docs/examples/chrony.ts', import.meta.url))
 const dropIn = '/etc/chrony/conf.d/etcd-deploy.conf'

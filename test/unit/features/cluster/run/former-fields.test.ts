@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { withCurrentFields } from '../../../../../src/features/cluster/run/command.ts'
-import { playbookProblems } from '../../../../../src/features/cluster/run/validate-playbook.ts'
+
+import { withCurrentFields } from '#features/cluster/run/command.ts'
+import { playbookProblems } from '#features/cluster/run/validate-playbook.ts'
 
 const probe = { name: 'chrony', script: { text: ':' } }
 const next = () => []

@@ -1,8 +1,10 @@
 import { readdirSync } from 'node:fs'
+
 import { expect, test } from 'vitest'
+
+import { playbookProblems } from '#features/cluster/run/validate-playbook.ts'
 import down from '../../../../../playbooks/down.ts'
 import stop from '../../../../../playbooks/stop.ts'
-import { playbookProblems } from '../../../../../src/features/cluster/run/validate-playbook.ts'
 
 const step = { name: 'files', next: () => [] }
 const stage = { name: 'done', steps: [step], reached: () => true }

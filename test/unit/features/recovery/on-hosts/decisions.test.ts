@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../../../src/deployed/layout.ts'
-import { checkNoneLost, lostMembers } from '../../../../../src/features/recovery/on-hosts/lost-members.ts'
-import { joinOrder, membersToRemove } from '../../../../../src/features/recovery/on-hosts/other-members.ts'
-import { staysOnHosts } from '../../../../../src/features/recovery/on-hosts/stays-on-hosts.ts'
-import type { ObservedFile, ObservedHost, ObservedState, ReachedHost } from '../../../../../src/observe/state.ts'
+
+import { layoutOf } from '#deployed/layout.ts'
+import { checkNoneLost, lostMembers } from '#features/recovery/on-hosts/lost-members.ts'
+import { joinOrder, membersToRemove } from '#features/recovery/on-hosts/other-members.ts'
+import { staysOnHosts } from '#features/recovery/on-hosts/stays-on-hosts.ts'
+import type { ObservedFile, ObservedHost, ObservedState, ReachedHost } from '#observe/state.ts'
 import { errorsOf } from '../../../errors-of.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../../../observe/samples.ts'
 
@@ -47,7 +48,7 @@ test.each<[string, string | undefined, States, string[]]>([
 ])('the members that are lost if %s', (_, clusterId, states, lost) => {
   const recorded = { clusterId: 'old', gone: [], onHost: { host: 'node1', path: '/db', sizeBytes: 1 } }
   const formed = clusterId === undefined ? undefined : { clusterId, token: '', formedAt: '' }
-  expect(lostMembers(of, recorded, { formed }, observedOf(states))).toEqual(lost)
+  expect(lostMembers(of, recorded, { records: { formed } }, observedOf(states))).toEqual(lost)
 })
 
 test('the refusal names recover, with the hosts that do not answer', () => {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { BrokenDatabase } from '../../../../../src/etcd/snapshot/bbolt-bytes.ts'
-import { factsOf, readInParts } from '../../../../../src/features/recovery/on-hosts/read-facts.ts'
+
+import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
+import { factsOf, readInParts } from '#features/recovery/on-hosts/read-facts.ts'
 import { databaseFile, keyValue, revisionKey } from '../../../etcd/bbolt-file.ts'
 
 const item = (key: string, value: Buffer | string): [Buffer, Buffer] => [Buffer.from(key), Buffer.from(value)]

@@ -1,7 +1,9 @@
 import { mkdirSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { describe, expect, test } from 'vitest'
-import { shellFile } from '../../../../../src/base/shell-file.ts'
+
+import { shellFile } from '#base/shell-file.ts'
 import { sealed } from '../../../etcd/bbolt-file.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../../steps/local-script.ts'
 

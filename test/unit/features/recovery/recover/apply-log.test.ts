@@ -2,8 +2,10 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { describe, test, type TestContext } from 'vitest'
-import { shellFile } from '../../../../../src/base/shell-file.ts'
+
+import { shellFile } from '#base/shell-file.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../../steps/local-script.ts'
 
 const applyLog = shellFile(import.meta.url, '../../../../../src/features/recovery/recover/apply-log.sh')

@@ -1,19 +1,20 @@
 import { expect, test } from 'vitest'
+
+import { DeployError } from '#base/errors.ts'
+import type { Problem } from '#engine/problem.ts'
 import {
   checkNoLeader,
   checkQuorumIsLost,
   checkSameRecovery,
   checkStillStopped,
-} from '../../../../../src/features/recovery/recover/checks.ts'
-import type { Problem } from '../../../../../src/engine/problem.ts'
-import { DeployError } from '../../../../../src/base/errors.ts'
-import type { ObservedFile, ObservedHost, ObservedState, ReachedHost } from '../../../../../src/observe/state.ts'
-import { checkClusterId } from '../../../../../src/preflight/data/other-cluster.ts'
-import { beginOperation } from '../../../../../src/session/operation/record.ts'
-import { checkGoneNames, checkSilent, checkStillConnected } from '../../../../../src/features/recovery/restore/gone.ts'
-import { missingMembers, namesOf, oldMembers } from '../../../../../src/features/recovery/restore/members.ts'
-import { remainderOf } from '../../../../../src/features/recovery/restore/old-cluster.ts'
-import { isUntouched } from '../../../../../src/features/recovery/restore/recorded.ts'
+} from '#features/recovery/recover/checks.ts'
+import { checkGoneNames, checkSilent, checkStillConnected } from '#features/recovery/restore/gone.ts'
+import { missingMembers, namesOf, oldMembers } from '#features/recovery/restore/members.ts'
+import { remainderOf } from '#features/recovery/restore/old-cluster.ts'
+import { isUntouched } from '#features/recovery/restore/recorded.ts'
+import type { ObservedFile, ObservedHost, ObservedState, ReachedHost } from '#observe/state.ts'
+import { checkClusterId } from '#preflight/data/other-cluster.ts'
+import { beginOperation } from '#session/operation/record.ts'
 import { away, cluster, etcd, host, stopped } from '../../../observe/samples.ts'
 
 const of = cluster()

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { chooseSource, noChoice, type Source } from '../../../../../src/features/recovery/recover/choose.ts'
+
+import { chooseSource, noChoice, type Source } from '#features/recovery/recover/choose.ts'
 
 function source(name: string, revision: number | undefined, parts: Partial<Source> = {}): Source {
   return { kind: name === 'backup' ? 'backup' : 'survivor', name, label: name, revision, keys: 5, ...parts }

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
-import { lossText } from '../../../../../src/features/recovery/snapshot/loss.ts'
-import { clusterOn } from '../../../../../src/inventory/paths/cluster-on.ts'
-import { areOfOldMembers } from '../../../../../src/features/recovery/restore/prove-writes.ts'
-import { raiseAbove } from '../../../../../src/features/recovery/restore/revision.ts'
-import { shortages } from '../../../../../src/features/recovery/restore/space.ts'
+
+import { areOfOldMembers } from '#features/recovery/restore/prove-writes.ts'
+import { raiseAbove } from '#features/recovery/restore/revision.ts'
+import { shortages } from '#features/recovery/restore/space.ts'
+import { lossText } from '#features/recovery/snapshot/loss.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { cluster } from '../../../observe/samples.ts'
 
 const billion = 1_000_000_000

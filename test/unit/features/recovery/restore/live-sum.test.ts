@@ -1,6 +1,8 @@
 import { crc32 } from 'node:zlib'
+
 import { expect, test } from 'vitest'
-import { keyChanges, LiveSum } from '../../../../../src/features/recovery/restore/live-sum.ts'
+
+import { keyChanges, LiveSum } from '#features/recovery/restore/live-sum.ts'
 
 /** `a=1` puts a key, `a` deletes it. */
 function liveOf(...history: string[]): LiveSum {

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import { lossText } from '../../../../../src/features/recovery/snapshot/loss.ts'
-import { warnOfCount } from '../../../../../src/features/recovery/restore/plan.ts'
-import { revisionsText } from '../../../../../src/features/recovery/restore/revision.ts'
+
+import { warnOfCount } from '#features/recovery/restore/plan.ts'
+import { revisionsText } from '#features/recovery/restore/revision.ts'
+import { lossText } from '#features/recovery/snapshot/loss.ts'
 import { cluster, reading } from '../../../observe/samples.ts'
 
 test.each([

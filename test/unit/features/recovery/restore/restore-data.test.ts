@@ -1,8 +1,10 @@
 import { globSync, mkdirSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
+
 import { expect, test } from 'vitest'
-import { shellFile } from '../../../../../src/base/shell-file.ts'
+
+import { shellFile } from '#base/shell-file.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../../steps/local-script.ts'
 
 const script = shellFile(import.meta.url, '../../../../../src/features/recovery/restore/restore-data.sh')

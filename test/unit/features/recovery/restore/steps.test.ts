@@ -1,26 +1,23 @@
 import { expect, test } from 'vitest'
-import playbook from '../../../../../playbooks/up.ts'
-import { allWaves } from '../../../../../src/engine/plan.ts'
-import { hasMemberData } from '../../../../../src/observe/data/member-data.ts'
-import { isHealthy } from '../../../../../src/observe/members.ts'
-import {
-  checkIsLost,
-  checkNoCluster,
-  checkSameSnapshot,
-} from '../../../../../src/features/recovery/snapshot/restore-checks.ts'
+
+import { allWaves } from '#engine/plan.ts'
+import { checkSameMembers } from '#features/recovery/restore/situation.ts'
 import {
   checkAuth,
   checkQuota,
   checkSnapshotFits,
   checkSnapshotVersion,
-} from '../../../../../src/features/recovery/restore/snapshot-fits.ts'
-import { reached, type ObservedState } from '../../../../../src/observe/state.ts'
-import { initialCluster } from '../../../../../src/inventory/network/urls.ts'
-import { checkSameMembers } from '../../../../../src/features/recovery/restore/situation.ts'
-import { cluster, host, stopped, unit } from '../../../observe/samples.ts'
+} from '#features/recovery/restore/snapshot-fits.ts'
+import { checkIsLost, checkNoCluster, checkSameSnapshot } from '#features/recovery/snapshot/restore-checks.ts'
+import { initialCluster } from '#inventory/network/urls.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { hasMemberData } from '#observe/data/member-data.ts'
+import { isHealthy } from '#observe/members.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
+import playbook from '../../../../../playbooks/up.ts'
 import { desiredState } from '../../../desired/samples.ts'
 import { errorsOf } from '../../../errors-of.ts'
-import { clusterOn } from '../../../../../src/inventory/paths/cluster-on.ts'
+import { cluster, host, stopped, unit } from '../../../observe/samples.ts'
 
 const of = cluster()
 const off = unit({ loaded: false, active: 'inactive', enabled: false })

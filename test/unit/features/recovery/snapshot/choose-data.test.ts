@@ -1,15 +1,17 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+
 import { expect, onTestFinished, test, vi } from 'vitest'
-import type { RunEvent } from '../../../../../src/engine/events.ts'
-import { copiesIn } from '../../../../../src/features/past/backups/copies.ts'
-import { chooseData, type DataChoice } from '../../../../../src/features/recovery/snapshot/choose-data.ts'
-import type { Session } from '../../../../../src/session/session.ts'
+
+import type { RunEvent } from '#engine/events.ts'
+import { copiesIn } from '#features/past/backups/copies.ts'
+import { chooseData, type DataChoice } from '#features/recovery/snapshot/choose-data.ts'
+import type { Session } from '#session/session.ts'
 import { cluster } from '../../../observe/samples.ts'
 import { temporaryFolder } from '../../../steps/local-script.ts'
 
 // The copies are empty files.
-vi.mock('../../../../../src/features/past/read-snapshot.ts', () => ({
+vi.mock('#features/past/read-snapshot.ts', () => ({
   isLarge: () => false,
   readSnapshot: () => Promise.resolve(),
 }))

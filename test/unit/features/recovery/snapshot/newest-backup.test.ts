@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import type { BackupJson } from '../../../../../src/features/past/backups/backup-model.ts'
-import { newestOf } from '../../../../../src/features/past/newest-backup.ts'
+
+import type { BackupJson } from '#features/past/backups/backup-model.ts'
+import { newestOf } from '#features/past/newest-backup.ts'
 import { backupAt } from '../../backups/samples.ts'
 
 function backup(clusterId: string, day: number, suspect: string | null = null): BackupJson {

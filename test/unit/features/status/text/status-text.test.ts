@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import type { ClusterStatus } from '../../../../../src/features/status/model.ts'
-import { noColors } from '../../../../../src/ui/colors.ts'
+
+import type { ClusterStatus } from '#features/status/model.ts'
+import { noColors } from '#ui/colors.ts'
 import { away, cluster, metrics, reading, stopped } from '../../../observe/samples.ts'
 import { statusOf, statusText } from '../with-sections.ts'
 

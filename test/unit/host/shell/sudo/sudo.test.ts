@@ -1,12 +1,14 @@
 import { spawn } from 'node:child_process'
+
 import { describe, expect, it } from 'vitest'
-import { passwordPrompt, readyLine } from '../../../../../src/host/shell/command.ts'
-import type { Ending, Process } from '../../../../../src/host/shell/process.ts'
-import type { Outcome, Turn } from '../../../../../src/host/auth/first-tries.ts'
-import { startup } from '../../../../../src/host/shell/startup.ts'
-import { sudoRefusal, withRules } from '../../../../../src/host/shell/sudo/refusal.ts'
-import { passSudo } from '../../../../../src/host/shell/sudo/sudo.ts'
-import { Secret } from '../../../../../src/base/secret.ts'
+
+import { Secret } from '#base/secret.ts'
+import type { Outcome, Turn } from '#host/auth/first-tries.ts'
+import { passwordPrompt, readyLine } from '#host/shell/command.ts'
+import type { Ending, Process } from '#host/shell/process.ts'
+import { startup } from '#host/shell/startup.ts'
+import { sudoRefusal, withRules } from '#host/shell/sudo/refusal.ts'
+import { passSudo } from '#host/shell/sudo/sudo.ts'
 
 const attempt = { host: 'node1', target: 'ops@10.0.0.1:22', what: 'read the host' }
 const token = 'abc'
