@@ -52,11 +52,14 @@ function isGreen(): boolean {
 }
 
 async function staticChecks(): Promise<void> {
+  // shellcheck takes as long as all the others, and uses one processor.
+  const shell = checkShell()
+  shell.catch(() => {})
   await check('type check', () => npmScript('typecheck'))
   await check('lint', () => npmScript('lint'))
-  await check('shell scripts', checkShell)
   await check('format', () => npmScript('format:check'))
   await check('unused code', () => npmScript('unused'))
+  await check('shell scripts', () => shell)
 }
 
 async function unitTests(): Promise<Counts> {

@@ -15,6 +15,7 @@ test.for([
   ['src/steps/a.ts', "const f = async () => (await import('../session/b.ts')).b", 'steps may not import it'],
   ['src/steps/a.ts', 'await import(`../session/b.ts`)', 'steps may not import it'],
   ['src/steps/a.ts', "import { b } from '../etcd-more/b.ts'", 'steps may not import it'],
+  ['src/steps/a.ts', "import { b } from '#session/b.ts'", 'steps may not import it'],
   ['src/base/a.ts', "import { b } from '../etcd/b.ts'", 'base may not import it'],
   ['src/session/a.ts', "import type { B } from '../features/b/api.ts'", 'session may not import it'],
   ['src/session/a.ts', "import { b } from 'etcd-deploy'", 'session may not import it'],

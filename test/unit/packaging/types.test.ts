@@ -25,6 +25,7 @@ test('the types of an installation need no other package than those of Node.js',
   try {
     const tsc = join(repository, 'node_modules/.bin/tsc')
     await run(tsc, ['-p', buildConfig(home)])
+    await run(process.execPath, [join(repository, 'packaging/declarations.ts')], { cwd: home })
     mkdirSync(join(home, 'node_modules/@types'), { recursive: true })
     symlinkSync(join(repository, 'node_modules/@types/node'), join(home, 'node_modules/@types/node'))
     mkdirSync(site)
@@ -34,6 +35,8 @@ test('the types of an installation need no other package than those of Node.js',
       return (await run(tsc, ['-p', site]).catch((error: { stdout: string }) => error)).stdout
     }
     expect(await problems(inventory)).toBe('')
+    // This type comes from another directory, and would accept anything if its import did not resolve.
+    expect(await problems(inventory.replace('nodes })', 'nodes, settings: { qouta: 1 } })'))).toMatch(/qouta/)
     expect(await problems(inventory.replace('cluster:', 'clustre:'))).toMatch(/clustre/)
   } finally {
     rmSync(home, { recursive: true, force: true })
