@@ -67,6 +67,8 @@ export interface Plan {
   needs?: Needs
   /** Asks the user. Returns the answers that belong in the record. */
   ask?(): Promise<OperationRecord['args'] | void>
+  /** Work that needs the user's consent, and whose result belongs in the record. It must be possible to undo it. */
+  prepare?(): Promise<OperationRecord['args'] | void>
   /** The members of which a new operation saves a snapshot first, unless `--no-snapshot` is set. */
   snapshot?: BeforeChange | undefined
   /** Edits the inventory. Must call `keep` first, which saves the snapshot and the record. */
@@ -109,13 +111,14 @@ export async function runOperation(
   refuse(session, (await plan.check?.()) ?? [])
   await checkController(session, plan.record, observed, plan.needs)
   const answers = await plan.ask?.()
+  const prepared = await plan.prepare?.()
 
   // The controller that has begun the operation has saved the snapshot. A host must not be able to suppress it with a
   // claim.
   const { own, wasClaimed } = found
   const isNew =
     own === undefined || (wasClaimed && (await progressOf(session.cluster, own, observed)).kind === 'nothing')
-  let record = { ...plan.record, args: { ...plan.record.args, ...answers } }
+  let record = { ...plan.record, args: { ...plan.record.args, ...answers, ...prepared } }
   let kept: Promise<void> | undefined
   const keep = (more?: OperationRecord['args']): Promise<void> => {
     record = { ...record, args: { ...record.args, ...more } }
