@@ -14,7 +14,7 @@ export interface Report extends Results {
   steps?: readonly Steps[]
 }
 
-/** Returns the text for the terminal and for bench/README.md. */
+/** Returns the text for the terminal. */
 export function reportText(report: Report): string {
   const { measured, many, steps = [] } = report
   return [
@@ -30,7 +30,7 @@ export function reportText(report: Report): string {
   ].join('\n\n')
 }
 
-export function aboutText({ date, machine, versions, rounds }: Report): string {
+function aboutText({ date, machine, versions, rounds }: Report): string {
   const about = `${date.slice(0, 10)}, ${rounds} rounds on ${machine.cores} cores (${machine.processor}), controller and hosts together, Linux ${machine.kernel}`
   const used = Object.entries(versions).map(([name, version]) => `${name} ${version}`)
   return `${about}; ${used.join(', ')}.`
@@ -72,7 +72,8 @@ function verdictTable(results: Results): string | undefined {
     `${limit} ${unit}`,
     isWithin ? 'met' : 'missed',
   ])
-  return markdownTable(['what', 'measured', 'at most', ''], rows)
+  const whys = new Set(all.filter(({ isWithin }) => !isWithin).map(({ why }) => `- ${why}`))
+  return [markdownTable(['what', 'measured', 'at most', ''], rows), ...whys].join('\n\n')
 }
 
 /** Shows only the link with the longest round trip, where the number of round trips matters. The JSON file has all others. */

@@ -1,46 +1,41 @@
 import { largeSecondsTable } from './large/report.ts'
-import { targetOf, type LargeRow } from './large/rows.ts'
-import { aboutText, secondsTable, type Report } from './report.ts'
-import { verdicts } from './targets.ts'
+import type { LargeRow } from './large/rows.ts'
+import { secondsTable, type Report } from './report.ts'
 
-/** Returns docs/speed.md: the comparisons and their method. */
-export function speedPage(report: Report, large: readonly LargeRow[]): string {
-  const met = [...verdicts(report).map(({ isWithin }) => isWithin), ...large.map((row) => targetOf(row).isMet)]
+/** Returns docs/speed.md: the comparisons and their method. Targets, costs and phases are only for the terminal. */
+export function speedPage({ measured, machine, versions, rounds }: Report, large: readonly LargeRow[]): string {
+  const used = Object.entries(versions)
+    .filter(([name]) => name !== 'etcd-deploy')
+    .map((each) => each.join(' '))
   return `# Speed
 
-\`npm run bench\` writes this page. [The details](../bench/README.md) show the costs, the phases, and why ${met.filter((isMet) => !isMet).length} of ${met.length} targets are missed.
+\`npm run bench\` writes this page. All times are seconds: the median, with the least and the most. The controller and the hosts share
+${machine.cores} cores (${machine.processor}) of a virtual machine whose speed varies, so compare figures only within a row.
+The versions are ${used.join(', ')}.
 
 ## Small clusters
 
-Seconds: median (least–most). The milliseconds are the round-trip time to each host.
+The tools take turns for ${rounds} rounds on the same hosts. The milliseconds are the round trip to each host.
 
-${secondsTable(report.measured) ?? ''}
+${secondsTable(measured) ?? ''}
 
-${aboutText(report)}
+Of [the other tools](../bench/peers), \`shell\` is a script that works in parallel and checks nothing, and \`shell packed\` also compresses etcd.
+\`ansible\` uses forks, pipelining and no facts.
 
-${method}
+- **fresh** leads from bare hosts to a healthy cluster with mutual TLS.
+- **noop** repeats that command with nothing to change; \`shell\` only logs in.
+- **status** is one \`etcdctl endpoint status --cluster\` for \`shell\`.
+- **rotate** renews all certificates, without a restart.
+- **restart** restarts one member at a time.
 
 ## Large databases
 
-Seconds on the same kind of machine. \`by hand\` is [a script](../bench/peers/by-hand.sh) with etcd's tools and without checks. \`VPN\` is 20 Mbit/s with a round
-trip of 50 ms. \`load\` is the machine's load average: above 2, the hosts and the controller wait for their shared cores or their shared disk.
+\`by hand\` is [a script](../bench/peers/by-hand.sh) with etcd's tools and without checks. The values have 8 KiB, and compress to a fifth. A restore
+sends a file to bare hosts, and \`recover\` runs while two of three hosts are frozen. \`VPN\` is 20 Mbit/s with a round trip of 50 ms. A time without a
+range comes from one round, and \`load\` is the machine's load average.
 
 ${largeSecondsTable(large)}
+
+\`backups.ts\`, \`journal.ts\` and \`keys.ts\` in [bench/](../bench) measure those features, and \`npm run bench:trial\` a database of up to 8 GiB.
 `
 }
-
-const method = `All tools install the same etcd on the same hosts, which are reset before each tool. The other tools are used as their experts would use them
-([\`bench/peers\`](../bench/peers)): \`shell\` is a script for one fixed set of hosts, which does everything in parallel and checks nothing
-(\`shell packed\` sends etcd compressed);
-\`ansible\` uses forks, pipelining and no facts.
-
-| work    | what is done                                                                                                                 |
-| ------- | ---------------------------------------------------------------------------------------------------------------------------- |
-| fresh   | from bare hosts to a healthy cluster with mutual TLS                                                                         |
-| noop    | the same command again, with nothing to change; for \`shell\`, which cannot run twice, only an SSH login on each host            |
-| status  | for \`shell\`, \`etcdctl endpoint status --cluster\` on one host                                                                 |
-| rotate  | new certificates for all members, without a restart                                                                          |
-| restart | one member after the other, each healthy before the next; for \`shell\` little more than the stop, start and election of etcd |
-
-A relay adds the round-trip time. All hosts share the uplink, which the kernel limits for 1000 Mbit/s.
-The speed of a virtual machine varies during a run. The tools of one row take turns, so compare figures within a row.`

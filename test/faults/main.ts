@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 
 import { labs as labNumbers } from '../gate/lab.ts'
-import { commitNow, programNow } from '../gate/where-run.ts'
+import { programNow } from '../gate/where-run.ts'
 import { disksMissing } from '../lab/disks.ts'
 import { cache } from '../lab/folders.ts'
 import { printError } from '../lab/print-error.ts'
@@ -61,7 +61,7 @@ async function main(): Promise<void> {
       ? partOf(named, faults, values.operation !== undefined && values.fault !== undefined)
       : named.flatMap((each) => faults.map((fault) => ({ operation: nameOf(each), fault, event })))
 
-  const [startedMs, commit, program] = [Date.now(), await commitNow(), await programNow()]
+  const [startedMs, program] = [Date.now(), await programNow()]
   const noDisks = trials.some(({ fault }) => cutsPower(fault)) ? await disksMissing() : undefined
   if (noDisks !== undefined) throw new LabError(`the power cannot be cut: ${noDisks}\nchoose other faults with --fault`)
   await prepareReleases(console.log)
@@ -75,7 +75,7 @@ async function main(): Promise<void> {
     outcomes = await runRelease({ program, file, operations: named.map(nameOf), isWanted }, running)
   } else {
     outcomes = await runTrials(trials, running)
-    if (!isPart) await writePage(outcomes, { commit, startedMs, labs: labs.length })
+    if (!isPart) await writePage(outcomes)
   }
   console.log(summaryText(outcomes))
   process.exitCode = outcomes.some(({ failure }) => failure !== undefined) ? 1 : 0

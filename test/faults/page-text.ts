@@ -1,6 +1,6 @@
 import { notRun, type Outcome } from './run-trials.ts'
 
-/** `about` describes the run: commit, date, etcd version and machine. */
+/** `about` names the release of etcd and the machine. */
 export function pageText(outcomes: readonly Outcome[], about: readonly string[]): string {
   const failed = outcomes.filter(({ failure }) => failure !== undefined).length
   const [chains, others] = [outcomes.filter(isChain), outcomes.filter((each) => !isChain(each))]
@@ -34,22 +34,21 @@ A power cut loses all that was not synced: hosts and controller have XFS on loop
 blackout cuts all machines at once. It hits each change of \`up\`, \`adopt\`, \`rotate-certs\`, \`upgrade\`, \`snapshot restore\` and \`recover\`.
 It also follows the end of every operation, and must then change no file.
 
-Each other fault hits a few operations once: \`Ctrl-C\` on the controller, the others on a host. \`npm run test:release\` tries each fault
-on each operation, and each kill alone.
+Each other fault hits a few operations once: \`Ctrl-C\` on the controller, the others on a host.
+A trial that fails is repeated once alone, and counts as failed if it fails again.
 
 ## Result
 
-\`npm run test:faults\` writes this page from one run.
+\`npm run test:faults\` writes this page.
 
 **${outcomes.length - failed} trials passed and ${failed} did not, with ${kills} kills.**
 
 ${summary.map((line) => `- ${line}\n`).join('')}`
 }
 
-function troubleOf({ trial, failure, unstable }: Outcome): string[] {
-  const name = `${trial.operation} (${trial.fault})`
-  if (failure !== undefined) return [`**${failure === notRun ? 'Not run' : 'Failed'}:** ${name}`]
-  return unstable === undefined ? [] : [`Failed once, and passed when it was repeated alone: ${name}`]
+function troubleOf({ trial, failure }: Outcome): string[] {
+  if (failure === undefined) return []
+  return [`**${failure === notRun ? 'Not run' : 'Failed'}:** ${trial.operation} (${trial.fault})`]
 }
 
 function isChain({ trial }: Outcome): boolean {

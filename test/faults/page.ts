@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { machineLines, minuteNow } from '../gate/where-run.ts'
+import { machineLines } from '../gate/where-run.ts'
 import { run } from '../lab/process.ts'
 import { newestRelease } from '../lab/releases/prepare.ts'
 import { pageText } from './page-text.ts'
@@ -10,16 +10,8 @@ import type { Outcome } from './run-trials.ts'
 const root = join(import.meta.dirname, '../..')
 const page = 'docs/faults.md'
 
-export async function writePage(
-  outcomes: readonly Outcome[],
-  { commit, startedMs, labs }: { commit: string; startedMs: number; labs: number },
-): Promise<void> {
-  const minutes = Math.round((Date.now() - startedMs) / 60_000)
-  const about = [
-    `Commit ${commit}, on ${minuteNow()}, in ${minutes} minutes with ${labs === 1 ? 'one lab' : `${labs} labs`}`,
-    `etcd ${(await newestRelease()).version}`,
-    ...(await machineLines()),
-  ]
+export async function writePage(outcomes: readonly Outcome[]): Promise<void> {
+  const about = [`etcd ${(await newestRelease()).version}`, ...(await machineLines())]
   writeFileSync(join(root, page), pageText(outcomes, about))
   await run(join(root, 'node_modules/.bin/oxfmt'), [page], { cwd: root })
   console.log(`Written to ${page}`)

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -8,34 +8,33 @@ import { newSite } from '../../../test/integration/support/site.ts'
 import { cache } from '../../../test/lab/folders.ts'
 import { labReset, labUp } from '../../../test/lab/lab.ts'
 import { printError } from '../../../test/lab/print-error.ts'
-import { LabError, mustRun } from '../../../test/lab/process.ts'
+import { LabError } from '../../../test/lab/process.ts'
 import { unpackRelease, type Release } from '../../release.ts'
 import { snapshotOfSize } from '../database.ts'
 import { hosts, journey, keptShare, saveJournal } from './journey.ts'
 import { trialPage } from './page.ts'
 import { runStep, type Step } from './step.ts'
 
-const usage = `npm run bench:trial -- GIB [--publish]
+const usage = `npm run bench:trial -- GIB
 Takes a database of this size, 0.1 to 8 GiB, through restore, backup, test, space --reclaim, member add, member replace and recover.
-It needs free disk space of six times the size, and memory of three times. --publish writes bench/large/trial/README.md.`
+It needs free disk space of six times the size, and memory of three times.`
 
 const say = (line: string): void => void process.stderr.write(`${line}\n`)
 const folder = mkdtempSync(join(tmpdir(), 'etcd-trial-'))
 try {
-  const options = { publish: { type: 'boolean', default: false } } as const
-  const { values, positionals } = parseArgs({ options, allowPositionals: true })
+  const { positionals } = parseArgs({ allowPositionals: true })
   const gibibytes = Number(positionals.join(' '))
   if (!(gibibytes >= 0.1 && gibibytes <= 8)) throw new LabError(usage)
   await labUp({ hosts: hosts.length, say })
   await labReset(hosts)
-  await trial(gibibytes, await unpackRelease(folder), values.publish)
+  await trial(gibibytes, await unpackRelease(folder))
 } catch (error) {
   process.exitCode = printError(error, usage)
 } finally {
   rmSync(folder, { recursive: true })
 }
 
-async function trial(gibibytes: number, release: Release, publishes: boolean): Promise<void> {
+async function trial(gibibytes: number, release: Release): Promise<void> {
   const about = { gibibytes, version: release.version, program: await programNow() }
   const megabytes = Math.ceil((gibibytes * 2 ** 30) / 1e6 / keptShare)
   const logs = join(cache, 'bench/trial')
@@ -54,8 +53,6 @@ async function trial(gibibytes: number, release: Release, publishes: boolean): P
       const step = await runStep(site, logs, name, args)
       steps.push(step)
       say(JSON.stringify(step))
-      // A later step may end the trial.
-      if (publishes) await publish(trialPage(about, steps))
       if (step.code !== 0) process.exitCode = 1
       return step.code === 0
     })
@@ -70,10 +67,4 @@ async function trial(gibibytes: number, release: Release, publishes: boolean): P
 function needSpace(gibibytes: number): void {
   const { bavail, bsize } = statfsSync(cache)
   if (bavail * bsize < gibibytes * 2 ** 30) throw new LabError(`${cache} needs ${gibibytes} GiB of free space`)
-}
-
-async function publish(text: string): Promise<void> {
-  const page = join(import.meta.dirname, 'README.md')
-  writeFileSync(page, text)
-  await mustRun('oxfmt', [page])
 }

@@ -17,7 +17,7 @@ export function trialPage({ gibibytes, version, program }: About, steps: readonl
   const machine = `${availableParallelism()} cores and ${Math.round(totalmem() / 2 ** 30)} GiB of memory`
   return `# All work on a database of ${gibibytes} GiB
 
-\`npm run bench:trial -- ${gibibytes} --publish\` writes this page. One run on ${new Date().toISOString().slice(0, 10)}, with etcd-deploy ${program} and etcd ${version}.
+One run on ${new Date().toISOString().slice(0, 10)}, with etcd-deploy ${program} and etcd ${version}.
 
 The hosts and the controller share ${machine}. So that the databases fit, the cluster has one member until \`member add\`, and then two.
 If a database has left the cache nevertheless, a script reads it again. sshd has \`ClientAliveInterval 15\`. The database is a twelfth larger until

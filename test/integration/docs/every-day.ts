@@ -3,7 +3,7 @@ import { join } from 'node:path'
 
 import { expect } from 'vitest'
 
-import { blocksOf, root } from '../../docs/pages.ts'
+import { blocksOf, read, root } from '../../docs/pages.ts'
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
 import { mustRun, type Ran } from '../../lab/process.ts'
 import { sshCommand } from '../../lab/ssh.ts'
@@ -30,12 +30,20 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
           before: () => beginWithReadme(site),
           after: ({ stdout }) => expect(stdout).toMatch(/start the member/),
         },
-        'sudo etcdctl endpoint health --cluster': {
-          typed: (command) => `${sshCommand('node2', 'deploy', [command]).join(' ')} 2>&1`,
-          after: healthyEndpoints,
+        'etcd-deploy up': {
+          after: async () =>
+            healthyEndpoints(
+              await reader.type(
+                `${sshCommand('node2', 'deploy', ['sudo etcdctl endpoint health --cluster']).join(' ')} 2>&1`,
+              ),
+            ),
         },
-        'etcd-deploy status': { after: healthy },
-        'etcd-deploy change-ip node2 10.0.0.9': { untried: 'the test of docs/addresses.md runs it' },
+        'etcd-deploy status': {
+          after: (ran) => {
+            healthy(ran)
+            expect(columnsOf(ran.stdout)).toEqual(columnsOf(read('README.md')))
+          },
+        },
       },
     },
     'docs/everyday.md': {
@@ -145,6 +153,10 @@ export async function beginWithReadme(site: Site): Promise<void> {
 /** Puts etcd's programs on the PATH of the reader. */
 async function installEtcd({ inventory: { binaries } }: Site, { bin }: Reader): Promise<void> {
   await mustRun('tar', ['-C', bin, '--strip-components=1', '-xzf', (binaries as { file: string }).file])
+}
+
+function columnsOf(status: string): string[] | undefined {
+  return /^MEMBER .*/m.exec(status)?.[0].split(/ +/)
 }
 
 function healthy({ stdout }: Ran): void {

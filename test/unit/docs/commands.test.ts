@@ -35,7 +35,7 @@ describe.each(lines)('$page:$line $text', ({ text }) => {
 
 test('commands are only in blocks marked sh or crontab', () => {
   expect(commandLines('README.md').map(({ text }) => text)).toEqual(
-    expect.arrayContaining(['npm run demo', 'etcd-deploy up', 'etcd-deploy rotate-certs']),
+    expect.arrayContaining(['npm run demo', 'etcd-deploy up', 'etcd-deploy status']),
   )
   const others = pages.flatMap(blocksOf).filter(({ language }) => !['sh', 'crontab'].includes(language))
   expect(others.filter(({ text }) => /^(\$ )?(etcd-deploy|npx|npm) /m.test(text))).toEqual([])

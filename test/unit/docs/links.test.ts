@@ -17,6 +17,13 @@ test('another page links to every page', () => {
   expect(pages.filter((page) => page !== 'README.md' && !targets.includes(page))).toEqual([])
 })
 
+test('the index lists every guide', () => {
+  const index = 'docs/README.md'
+  const listed = [index, ...linksOf(index).map(({ text }) => pathOf(index, text))]
+  const others = pages.filter((page) => dirname(page) === 'docs' && !listed.includes(page))
+  expect(others).toEqual(['docs/recovery-states.md'])
+})
+
 test('each page and heading that the program names exists', () => {
   const source = globSync('src/**/*.{ts,sh}', { cwd: root }).map(read).join('\n')
   const links = source.match(/\bdocs\/[\w/-]+\.md(#[\w-]+)?/g) ?? []

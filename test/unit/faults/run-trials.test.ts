@@ -59,13 +59,12 @@ test('a trial for which no time is left does not run, and does not pass', async 
   expect(pageText(outcomes, [])).toContain('- **Not run:** down (kill)\n')
 })
 
-test('the page shows kills, other faults, failures and unstable trials', async () => {
-  const page = pageText(await runTrials(trials, twoLabs(failures)), ['Commit abc'])
+test('the page shows kills, other faults and failures', async () => {
+  const page = pageText(await runTrials(trials, twoLabs(failures)), ['etcd 3.7.4'])
   expect(page).toContain('**2 trials passed and 1 did not, with 4 kills.**')
   expect(page).toContain('- Killed: `down`, `restart`\n- Other faults: frozen\n')
-  expect(page).toContain('passed when it was repeated alone: restart (kill)\n')
   expect(page).toContain('- **Failed:** down (kill)\n')
-  expect(page).toContain('- Commit abc\n')
+  expect(page).toContain('- etcd 3.7.4\n')
 })
 
 test('a run for a release resumes with the trials that have not passed', async () => {
