@@ -23,6 +23,7 @@ import { companyCa } from '../unit/pki/signer/company-ca.ts'
 import { signByHand } from './signer/sign-by-hand.ts'
 import { importNextCa } from './support/import-next-ca.ts'
 import { hideHosts, nodesInFile, untilLeaderless } from './support/lost-hosts.ts'
+import { markingPlaybook } from './support/marking-playbook.ts'
 import { versionOn } from './support/releases.ts'
 import { differing, servedSerials } from './support/served-certificates.ts'
 import { newSite, tarballOf, type Site } from './support/site.ts'
@@ -270,19 +271,3 @@ systemctl enable --now by-hand
 etcdctl put kept yes`
   await hostOutput(host, script, unit)
 }
-
-const markingPlaybook = `import { answerOf, definePlaybook, reachedHosts, stage, withAnswer } from 'etcd-deploy'
-
-const probe = { name: 'mark', script: { text: '[ ! -e /run/marked ] || echo marked' } }
-const change = (host) => ({
-  host,
-  what: 'mark the host',
-  why: 'it has no mark',
-  script: { text: 'touch /run/marked' },
-  timeoutMs: 30_000,
-  predict: (before) => withAnswer(before, host, 'mark', 'marked\\n'),
-})
-const next = (_, observed) => reachedHosts(observed).flatMap(([host, on]) => (answerOf(on, 'mark')?.stdout ? [] : [change(host)]))
-
-export default definePlaybook({ name: 'mark', about: 'hosts', stages: [stage('mark', [{ name: 'mark', probe, next }])] })
-`

@@ -1,0 +1,99 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { markingPlaybook } from '../../integration/support/marking-playbook.ts'
+import { otherAddress } from '../../lab/addresses.ts'
+import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
+import { membersOf } from '../model.ts'
+import { isNotPaused, type Move } from '../move.ts'
+import type { Turn } from '../turn.ts'
+import { memberHosts, reinstall, releases } from '../world.ts'
+
+export const clusterMoves: readonly Move[] = [
+  { name: 'apply the inventory', commands: { up: 2 }, play: (turn) => turn.reach(['up']) },
+  {
+    name: 'change a setting',
+    commands: { up: 16 },
+    when: isNotPaused,
+    play: (turn) =>
+      turn.reach(['up'], {
+        edit: (inventory) => (inventory.settings = { ...inventory.settings, 'snapshot-count': 10_000 + turn.number }),
+      }),
+  },
+  { name: 'restart', commands: { restart: 10 }, play: (turn) => turn.reach(['restart']) },
+  {
+    name: 'stop and start',
+    commands: { stop: 6, start: 6 },
+    isOutage: true,
+    async play(turn) {
+      await turn.reach(['stop', ...turn.pick([[], ['--on', turn.member]])])
+      turn.handOver()
+      await turn.reach(['start'])
+    },
+  },
+  {
+    name: 'run a playbook',
+    commands: { run: 6 },
+    async play(turn) {
+      const file = join(turn.controller.folder, '..', 'mark.ts')
+      writeFileSync(file, markingPlaybook)
+      await hostOutput(turn.member, 'rm -f /run/marked')
+      await turn.reach(['run', file])
+    },
+  },
+  {
+    name: 'patch the hosts',
+    commands: { exec: 2, 'exec --rolling': 10 },
+    async play(turn) {
+      await turn.reach(['exec', '--sudo', '--', 'true'], { isSilent: true })
+      await turn.reach(['exec', '--rolling', '--sudo', '--on', turn.member, '--', 'true'])
+    },
+  },
+  {
+    name: 'add a member',
+    commands: { 'member add': 24 },
+    when: (model) => isNotPaused(model) && membersOf(model).length === 3,
+    play: (turn) =>
+      addMembers(
+        turn,
+        memberHosts.filter((host) => !membersOf(turn.model).includes(host)),
+      ),
+  },
+  {
+    name: 'remove a member',
+    commands: { 'member remove': 16 },
+    when: (model) => membersOf(model).length === 4,
+    play: (turn) => turn.reach(['member', 'remove', turn.member], { result: ({ nodes }) => delete nodes[turn.member] }),
+  },
+  {
+    name: 'replace a member',
+    commands: { 'member replace': 24 },
+    async play(turn) {
+      if (turn.pick([true, false])) await reinstall(turn.world, [turn.member])
+      await turn.reach(['member', 'replace', turn.member])
+    },
+  },
+  {
+    name: 'change the release',
+    commands: { upgrade: 30 },
+    play(turn) {
+      const version = turn.pick(releases.filter((each) => each !== turn.model.inventory.version))
+      return turn.reach(['upgrade', version], { result: (inventory) => (inventory.version = version) })
+    },
+  },
+  {
+    name: 'move a member',
+    commands: { 'change-ip': 24 },
+    play(turn) {
+      const { member, model } = turn
+      const first = labHost(member).address
+      const address = model.inventory.nodes[member]?.address === first ? otherAddress(member) : first
+      return turn.reach(['change-ip', member, address], { result: ({ nodes }) => (nodes[member] = { address }) })
+    },
+  },
+]
+
+export function addMembers(turn: Turn, hosts: NodeName[]): Promise<unknown> {
+  const added = Object.fromEntries(hosts.map((host) => [host, { address: labHost(host).address }]))
+  return turn.reach(['member', 'add', ...hosts], { edit: ({ nodes }) => Object.assign(nodes, added) })
+}

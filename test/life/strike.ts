@@ -1,0 +1,49 @@
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { runStruck } from '../faults/strike.ts'
+import { countEvents } from '../instruments/kill-events.ts'
+import type { Run, RunOptions } from '../instruments/run-cli.ts'
+import { blackout } from '../integration/support/blackout.ts'
+import { filesOf, syncDisk } from '../lab/disks.ts'
+import { killHost, type NodeName } from '../lab/lab.ts'
+import { controllerDisk } from '../lab/power.ts'
+import { mustRun } from '../lab/process.ts'
+import { membersOf } from './model.ts'
+import type { Step } from './step.ts'
+import { reinstall, type World } from './world.ts'
+
+/** Runs a command with its fault. Afterwards all hosts answer again, but a lost one is empty. */
+export async function strike(
+  world: World,
+  { name, event, host, hasEvents }: NonNullable<Step['fault']> & { host: NodeName; hasEvents: boolean },
+  start: (options: Partial<RunOptions>) => Promise<Run>,
+): Promise<{ run: Run; wasHit: boolean }> {
+  // What the walk has prepared must not be lost.
+  await syncDisk(controllerDisk)
+  if (name === 'blackout when done') {
+    const run = await start({})
+    if (run.code === 0) await blackout(membersOf(world.model))
+    return { run, wasHit: run.code === 0 }
+  }
+  if (!hasEvents) {
+    const run = await start({ onStart: (child) => void setTimeout(() => child.kill('SIGKILL'), event * 200) })
+    return { run, wasHit: run.signal !== null }
+  }
+  // The directory exists only on the host's own loop device.
+  const filler = join(filesOf(`${host}-system`), 'filler')
+  const whileStopped = async (): Promise<void> =>
+    name === 'lost host' ? killHost(host) : void (await mustRun('sh', ['-c', fill, 'sh', filler]))
+  const isLasting = name === 'lost host' || name === 'disk full'
+  const run = await (isLasting ? start({ killAt: event, whileStopped }) : runStruck(start, name, event, host))
+  const wasHit = countEvents(run.events) >= event
+  rmSync(filler, { force: true })
+  if (wasHit && name === 'lost host') await reinstall(world, [host])
+  return { run, wasHit }
+}
+
+/** Reserves all blocks without writing them, so that the image of the disk does not grow. */
+const fill = `: >"$1"; at=0 size=${2 ** 33}
+while [ $size -ge 4096 ]; do
+  if fallocate -o $at -l $size "$1" 2>/dev/null; then at=$((at + size)); else size=$((size / 2)); fi
+done`
