@@ -13,6 +13,9 @@ jobs:
     with:
       full: true
 
+  audit:
+    uses: ./.github/workflows/audit.yml
+
   packages:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -42,7 +45,7 @@ jobs:
 
   # The only job that may write. It runs no code of the repository or of its dependencies.
   draft:
-    needs: [checks, packages]
+    needs: [checks, audit, packages]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
