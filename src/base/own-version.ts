@@ -1,14 +1,15 @@
-import { createRequire } from 'node:module'
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 
 /** Returns the version of this package. */
 export function ownVersion(): string {
-  const require = createRequire(import.meta.url)
-  for (const path of ['../../package.json', '../../../package.json']) {
-    try {
-      return (require(path) as { version: string }).version
-    } catch {
-      // package.json is two directories above this file and the bundle, and three above its chunks.
-    }
-  }
-  return 'unknown'
+  const directory = ownDirectory()
+  if (directory === undefined) return 'unknown'
+  return (JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as { version: string }).version
+}
+
+/** Returns the directory of this package. It is two above this file and the bundle, and three above its chunks. */
+export function ownDirectory(): string | undefined {
+  const above = ['../..', '../../..'].map((path) => join(import.meta.dirname, path))
+  return above.find((directory) => existsSync(join(directory, 'package.json')))
 }

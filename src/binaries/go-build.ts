@@ -3,6 +3,7 @@ import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { DeployError, exitCode } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import { binaryNames, type BinaryName } from './cache.ts'
 import type { Release } from './release.ts'
 
@@ -12,7 +13,7 @@ const modules: Record<BinaryName, string> = {
   etcdutl: 'go.etcd.io/etcd/etcdutl/v3',
 }
 
-const otherSource = 'or set `binaries` to another source: see docs/air-gapped.md'
+const otherSource = `or set \`binaries\` to another source: see ${manual('docs/air-gapped.md')}`
 const timeoutMinutes = 30
 
 /** Builds static, stripped binaries of etcd 3.5 or later from the Go module proxy, and returns their paths. */

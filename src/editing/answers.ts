@@ -5,17 +5,19 @@ import { usageError, type DeployError } from '#base/errors.ts'
 import { suggestAsIs } from '#base/suggest.ts'
 import type { SecretOption } from '#inventory/define.ts'
 import { pathText, type InventoryProblem } from '#inventory/mistakes/describe.ts'
+import type { SecretSource } from '#inventory/model.ts'
 import { nameProblem } from '#inventory/names.ts'
-import type { CommonOptions } from '#session/options.ts'
+import { secretSource } from '#inventory/secret-source.ts'
+import { flagOf, type CommonOptions } from '#session/options.ts'
 import type { AskPerson } from '#ui/ask.ts'
 
 export interface InitOptions extends CommonOptions {
   cluster?: string
   etcd?: string
   nodes?: string
-  user?: string
-  key?: string
-  sudo?: string
+  sshUser?: string
+  sshKey?: string
+  sshSudo?: string
   tls?: string
   state?: string
   /** False with `--no-try`. */
@@ -35,7 +37,7 @@ export interface Answering {
 export type Raw = Record<string, unknown>
 
 interface Question {
-  option: 'cluster' | 'etcd' | 'nodes' | 'user' | 'key' | 'sudo' | 'tls'
+  option: 'cluster' | 'etcd' | 'nodes' | 'sshUser' | 'sshKey' | 'sshSudo' | 'tls'
   words: string
   path: readonly string[]
   /** Describes the default. Without it, the answer is required. */
@@ -47,16 +49,16 @@ const questions: readonly Question[] = [
   { option: 'cluster', words: 'Name of the cluster', path: ['cluster'] },
   { option: 'etcd', words: 'Full version of etcd, such as 3.6.17', path: ['version'] },
   { option: 'nodes', words: 'Addresses of the nodes, or NAME=ADDRESS', path: ['nodes'], read: nodesIn },
-  { option: 'user', words: 'SSH user', path: ['ssh', 'user'], otherwise: 'the same as ssh' },
+  { option: 'sshUser', words: 'SSH user', path: ['ssh', 'user'], otherwise: 'the same as ssh' },
   {
-    option: 'key',
+    option: 'sshKey',
     words: 'Private key',
     path: ['ssh', 'key'],
     otherwise: 'the keys of your SSH agent and the default keys in ~/.ssh',
     read: keyPath,
   },
   {
-    option: 'sudo',
+    option: 'sshSudo',
     words: 'Use sudo: yes, no, or prompt if sudo needs a password',
     path: ['ssh', 'sudo'],
     otherwise: 'yes, unless the user is root',
@@ -80,13 +82,13 @@ async function answered(raw: Raw, question: Question, options: InitOptions, cont
   if (given !== undefined) {
     const next = withAnswer(raw, question, given, context)
     if (typeof next === 'object') return next
-    throw usageError(`--${option}: ${next}`)
+    throw usageError(`${flagOf(option)}: ${next}`)
   }
   const { ask, print } = context
   if (ask === undefined || (options.yes === true && otherwise !== undefined)) return raw
   for (;;) {
     const answer = (
-      await ask.text(otherwise === undefined ? words : `${words} (Enter: ${otherwise})`, `--${option}`)
+      await ask.text(otherwise === undefined ? words : `${words} (Enter: ${otherwise})`, flagOf(option))
     ).trim()
     if (answer === '' && otherwise !== undefined) return raw
     const next = answer === '' ? 'an answer is required' : withAnswer(raw, question, answer, context)
@@ -133,8 +135,15 @@ export function secretIn(text: string): SecretOption | undefined {
   return from === 'env' ? { env: where } : { file: where }
 }
 
+/** Parses an option that names a secret's source. The error never shows the value, which may be the secret itself. */
+export function sourceOf(flag: string, text: string, label: string): SecretSource {
+  const source = secretSource(secretIn(text), label, { home: homedir(), folder: process.cwd() })
+  if (source !== undefined) return source
+  throw usageError(`${flag} takes the source of the secret: prompt, env:NAME or file:PATH`)
+}
+
 function unanswered(missing: readonly Question[]): DeployError {
-  const flags = missing.map(({ option }) => `--${option}`)
+  const flags = missing.map(({ option }) => flagOf(option))
   return usageError(
     `${flags.join(', ')} ${flags.length === 1 ? 'is' : 'are'} missing, and there is no terminal for questions`,
     suggestAsIs`init --cluster prod --etcd 3.6.17 --nodes 10.0.0.1,10.0.0.2,10.0.0.3`,

@@ -1,3 +1,4 @@
+import { manual } from '#base/manual.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
@@ -27,7 +28,7 @@ export async function observeMembers(
       type: 'warning',
       host,
       message: `the member cannot be asked, because its host has no etcdctl: ${message}`,
-      next: ['install etcdctl on the host, or set binaries in the inventory: docs/air-gapped.md'],
+      next: [`install etcdctl on the host, or set binaries in the inventory: ${manual('docs/air-gapped.md')}`],
     })
   const lending = { ...context, onLendingError, isRefused: () => context.lendsNothing === true }
   const found = await Promise.all(

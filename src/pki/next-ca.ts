@@ -124,6 +124,6 @@ function fitting({ state, authorities }: Contents, next: number, { from }: NextC
 function nothingImported(folder: string): DeployError {
   return usageError(
     `${folder} has no imported CA to rotate to`,
-    `import one first: ${suggest`certs import-ca --cert FILE --key FILE`}`,
+    `import one first: ${suggest`certs import-ca --ca-cert FILE --ca-key FILE`}`,
   )
 }

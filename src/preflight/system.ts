@@ -1,3 +1,4 @@
+import { manual } from '#base/manual.ts'
 import { errorOn, warningOn, type Problem } from '#engine/problem.ts'
 import type { Node } from '#inventory/model.ts'
 import type { ReachedHost } from '#observe/state.ts'
@@ -35,7 +36,7 @@ export function recorderProblems({ name }: Node, { recorder }: Pick<ReachedHost,
     warningOn(name, {
       message: `${recorder} records the SSH sessions of etcd-deploy: private keys and snapshots may end up in its log`,
       tried: 'look for a recorder among the parent processes of the shell',
-      next: 'exclude the SSH user from the recording, or protect that log like the keys: see docs/security.md',
+      next: `exclude the SSH user from the recording, or protect that log like the keys: see ${manual('docs/security.md')}`,
     }),
   ]
 }

@@ -18,7 +18,7 @@ export interface AfterRun {
 
 export interface AfterRunOptions extends CommonOptions {
   /** Machines, separated by commas, whose failure does not hold up the operation. */
-  without?: string
+  allowUndelivered?: string
 }
 
 /** Which problems fail the command; the others are warnings. `failures`: all except machines that do not answer. */
@@ -56,8 +56,8 @@ export async function afterRun(
   return { isComplete: results.every(({ isComplete }) => isComplete), failed: results.flatMap(({ failed }) => failed) }
 }
 
-export function excusedMachines({ without }: AfterRunOptions): string[] {
-  return without?.split(',').map((name) => name.trim()) ?? []
+export function excusedMachines({ allowUndelivered }: AfterRunOptions): string[] {
+  return allowUndelivered?.split(',').map((name) => name.trim()) ?? []
 }
 
 async function hooksOf({ cluster }: Session): Promise<AfterRun[]> {

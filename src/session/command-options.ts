@@ -49,11 +49,17 @@ export const allowOldAuth =
   'bring back the users and passwords of the data, and leave authentication off if it was off there'
 export const allowOldPassword = 'set a password of a user again although it was replaced'
 export const allowDowntime = 'continue even if the cluster loses its quorum temporarily'
+export const allowUndelivered =
+  'continue even if these machines of clients cannot get their certificates (names, separated by commas)'
 export const noSnapshot = 'save no snapshot before the first change'
 export const skipHashCheck = "accept a copy of a member's database (member/snap/db), which has no checksum"
 export const useBackup = 'instead of downloading that snapshot, use a backup of the present data on a host'
 export const sharedState =
   'share pki/ through the hosts: yes, no (default), or the source of its passphrase: prompt, env:NAME or file:PATH'
+export const sshUser = 'SSH user (default: the same as ssh)'
+export const sshKey = 'private key (default: the keys of your SSH agent and the default keys in ~/.ssh)'
+export const sshSudo =
+  'use sudo: yes (without password), no, or the source of its password: prompt, env:NAME or file:PATH'
 export const verbose = 'show every step with its reason, and every command on every host'
 const yes = 'answer yes, except to questions that name another option, as about host keys or dead hosts'
 

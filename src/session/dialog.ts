@@ -1,7 +1,7 @@
 import { DeployError, exitCode } from '#base/errors.ts'
 import type { RevealSecret } from '#inventory/model.ts'
 import { createAsk, type Asking, type AskPerson } from '#ui/ask.ts'
-import type { ChangeOptions } from './options.ts'
+import { flagOf, type ChangeOptions } from './options.ts'
 import { secretReader } from './secrets.ts'
 
 /** All that the user can do while a command runs: answer questions, give secrets, and interrupt it. */
@@ -40,5 +40,5 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 /** Returns the flags that answer questions in advance. */
 export function givenFlags(options: ChangeOptions): Set<string> {
   const given = Object.entries(options).filter(([, value]) => value === true)
-  return new Set(given.map(([key]) => `--${key.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`))
+  return new Set(given.map(([key]) => flagOf(key)))
 }

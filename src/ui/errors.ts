@@ -1,4 +1,5 @@
 import { DeployError, DeployErrors, exitCode, specificCode, type ErrorJson, type ExitCode } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import type { Colors } from './colors.ts'
 import { adviceLines, cleanLine, lastLines } from './text.ts'
 
@@ -44,7 +45,11 @@ function block(error: DeployError, hosts: string, colors: Colors): string[] {
     ...field('tried', error.tried === undefined ? [] : lastLines(error.tried, 5), colors),
     ...field('answered', error.answered === undefined ? [] : lastLines(error.answered, maxAnswerLines), colors),
     ...field('next', adviceLines(error.next), colors),
-    ...field('code', code === undefined ? [] : [colors.dim(`${cleanLine(code)} (docs/troubleshooting.md)`)], colors),
+    ...field(
+      'code',
+      code === undefined ? [] : [colors.dim(`${cleanLine(code)} (${manual('docs/troubleshooting.md')})`)],
+      colors,
+    ),
   ]
 }
 

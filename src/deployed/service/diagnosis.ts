@@ -1,5 +1,6 @@
 import { dirname } from 'node:path/posix'
 
+import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import { missingDataMessage } from './unit.ts'
 
@@ -220,7 +221,7 @@ const table: Entry[] = [
   {
     pattern: /illegal v2store content/,
     reason: 'its data contains v2 keys',
-    next: 'delete them with the previous release, as described in docs/upgrades.md',
+    next: `delete them with the previous release, as described in ${manual('docs/upgrades.md')}`,
   },
   {
     pattern: /^panic: |"level":"panic"/m,

@@ -1,7 +1,17 @@
 import { InvalidArgumentError, type Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '#base/errors.ts'
-import { abort, allowDowntime, noSnapshot, useBackup, withHostOptions, sharedState } from '#session/command-options.ts'
+import {
+  sshUser,
+  sshKey,
+  sshSudo,
+  abort,
+  allowDowntime,
+  noSnapshot,
+  useBackup,
+  withHostOptions,
+  sharedState,
+} from '#session/command-options.ts'
 import { declareCommand } from '#session/declare-command.ts'
 
 export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
@@ -12,7 +22,7 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
   })
   withHostOptions(adopt, [
     'adopt 10.0.0.1',
-    'adopt 10.0.0.1 --user root --output prod.ts',
+    'adopt 10.0.0.1 --ssh-user root --out prod.ts',
     'adopt --convert -i prod.ts',
     'adopt --revert node2',
   ])
@@ -20,7 +30,7 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
     .argument('[addresses...]', 'a host where a member runs; the other members are found through it')
     .option('--allow-downtime', allowDowntime)
     .option('--abort', abort)
-    .option('--output <file>', 'inventory to create (default: inventory.ts)')
+    .option('--out <file>', 'inventory to create (default: inventory.ts)')
     .option('--cluster <name>', 'name for the cluster')
     .option('--nodes <list>', 'NAME=ADDRESS,…: the SSH addresses of members, if they differ from their peer URLs')
     .option('--port <number>', 'client port of the cluster, if several run on the host', portOption)
@@ -28,12 +38,9 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
       '--binaries <source>',
       'where etcd and etcdctl come from: a tarball, a directory, the URL of a mirror, installed:DIRECTORY, source or official (default)',
     )
-    .option('--user <name>', 'SSH user (default: the same as ssh)')
-    .option('--key <file>', 'private key (default: the keys of your SSH agent and the default keys in ~/.ssh)')
-    .option(
-      '--sudo <how>',
-      'use sudo: yes (without password), no, or the source of its password: prompt, env:NAME or file:PATH',
-    )
+    .option('--ssh-user <name>', sshUser)
+    .option('--ssh-key <file>', sshKey)
+    .option('--ssh-sudo <how>', sshSudo)
     .option(
       '--root-password <source>',
       "where the password of etcd's user root comes from: prompt, env:NAME or file:PATH",

@@ -1,4 +1,5 @@
 import { usageError, type ExitCode } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import { suggestAsIs } from '#base/suggest.ts'
 import { toExitCode } from '#session/print-error.ts'
 import type { ConvertOptions } from './conversion/convert.ts'
@@ -32,11 +33,17 @@ function misuse(
       'name it with -i FILE',
     )
   if (isChange && binaries !== undefined)
-    return usageError('--binaries is only for the first step', 'set binaries in the inventory: docs/air-gapped.md')
+    return usageError(
+      '--binaries is only for the first step',
+      `set binaries in the inventory: ${manual('docs/air-gapped.md')}`,
+    )
   if (isChange && rootPassword !== undefined)
     return usageError('--root-password is only for the first step', 'set auth.root.password in the inventory')
   if (isChange && state !== undefined)
-    return usageError('--state is only for the first step', 'set state in the inventory: docs/shared-state.md')
+    return usageError(
+      '--state is only for the first step',
+      `set state in the inventory: ${manual('docs/shared-state.md')}`,
+    )
   if (!isChange && addresses.length === 0)
     return usageError(
       'give the address of a host where a member of the cluster runs',

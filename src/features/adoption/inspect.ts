@@ -23,9 +23,9 @@ import { surveyCluster, type Survey } from './survey/survey.ts'
 
 export interface InspectOptions extends Pick<
   InitOptions,
-  'cluster' | 'state' | 'user' | 'key' | 'sudo' | 'json' | 'verbose' | 'yes' | 'acceptNewHostKeys'
+  'cluster' | 'state' | 'sshUser' | 'sshKey' | 'sshSudo' | 'json' | 'verbose' | 'yes' | 'acceptNewHostKeys'
 > {
-  output?: string
+  out?: string
   /** `NAME=ADDRESS,…`: the SSH addresses of members. */
   nodes?: string
   port?: number
@@ -37,8 +37,8 @@ export interface InspectOptions extends Pick<
 /** Reads a running cluster and writes its inventory. Changes nothing on the hosts. */
 export function inspect(addresses: readonly string[], options: InspectOptions): Promise<ExitCode> {
   return toExitCode(options, async () => {
-    const file = await newInventoryPath(options.output)
-    suggestFor(options.output)
+    const file = await newInventoryPath(options.out)
+    suggestFor(options.out)
     const { ask, reveal, signal, stopListening } = openDialog(options)
     const print = (line: string): void => void process.stderr.write(`${/^ */.exec(line)?.[0]}${remarkLine(line)}\n`)
     const ssh = await sshOf(addresses, options, file)
@@ -94,27 +94,21 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
   })
 }
 
-function nextLines({ output }: InspectOptions, obstacles: number): string[] {
+function nextLines({ out }: InspectOptions, obstacles: number): string[] {
   const convert = suggest`adopt --convert`
   return [
-    `✔ ${output ?? 'inventory.ts'}: written; nothing was changed on the hosts`,
+    `✔ ${out ?? 'inventory.ts'}: written; nothing was changed on the hosts`,
     `next: ${suggest`status`}, then ${obstacles === 0 ? convert : `remove the obstacles above, then ${convert}`}`,
   ]
 }
 
 /** The SSH settings from the flags that `init` has too. */
 async function sshOf(addresses: readonly string[], options: InspectOptions, file: string): Promise<unknown> {
-  const { user, key, sudo } = options
   const [, login, host] = /^(.+)@(.+)$/m.exec(addresses.join('\n')) ?? []
   if (login !== undefined)
-    throw usageError(`${login}@${host} is not an address`, `name the user separately: ${host} --user ${login}`)
-  const given = {
-    ...(user !== undefined && { user }),
-    ...(key !== undefined && { key }),
-    ...(sudo !== undefined && { sudo }),
-  }
+    throw usageError(`${login}@${host} is not an address`, `name the user separately: ${host} --ssh-user ${login}`)
   const raw = await answersOf(
-    { ...given, cluster: 'found', etcd: '3.6.17', nodes: addresses.join(' '), tls: 'mutual' },
+    { ...options, cluster: 'found', etcd: '3.6.17', nodes: addresses.join(' '), tls: 'mutual' },
     {
       file,
       ask: undefined,

@@ -110,7 +110,7 @@ export function reportLines(survey: Survey, json: AdoptJson): string[] {
     ...new Set(
       survey.besides.map(
         (etcd) =>
-          `another etcd runs on these hosts, ${starterText(etcd.starter)}: ${suggestAsIs`adopt ${members[0]?.host ?? ''} --port ${clientPortOf(etcd)} --cluster NAME --output NAME.ts`}`,
+          `another etcd runs on these hosts, ${starterText(etcd.starter)}: ${suggestAsIs`adopt ${members[0]?.host ?? ''} --port ${clientPortOf(etcd)} --cluster NAME --out NAME.ts`}`,
       ),
     ),
     ...differenceLines(json.differences, members.length),

@@ -1,4 +1,5 @@
 import { refusedError, usageError } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Auth } from '#inventory/model.ts'
 import { observeHosts } from '#observe/hosts.ts'
@@ -30,7 +31,10 @@ export interface Members {
 export async function openMembers(whole: Session): Promise<Members> {
   const { auth, name, pki } = whole.cluster
   if (auth === undefined)
-    throw usageError('the inventory has no auth', 'declare the users and roles first: docs/auth.md shows how')
+    throw usageError(
+      'the inventory has no auth',
+      `declare the users and roles first: ${manual('docs/auth.md')} shows how`,
+    )
   const all = await observeHosts(whole)
   const session = withoutNewNodes(whole, all)
   const observed = hostsOf(session.cluster, all)

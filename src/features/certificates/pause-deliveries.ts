@@ -14,8 +14,8 @@ export class PauseDeliveries {
     const unknown = excusedMachines(options).find((name) => !known.includes(name))
     if (unknown !== undefined)
       throw usageError(
-        `--without ${unknown}: no client certificate is delivered to this machine`,
-        known.length === 0 ? 'leave out --without' : `the machines are: ${known.join(', ')}`,
+        `--allow-undelivered ${unknown}: no client certificate is delivered to this machine`,
+        known.length === 0 ? 'leave out --allow-undelivered' : `the machines are: ${known.join(', ')}`,
       )
     this.#options = options
   }
@@ -36,7 +36,7 @@ export class PauseDeliveries {
     if (!this.isHeld) return
     const names = this.#holding.join(', ')
     const all = [...excusedMachines(this.#options), ...this.#holding]
-    const without = suggest`${storedSuggestion(resume)} --without ${all.join(',')}`
+    const without = suggest`${storedSuggestion(resume)} --allow-undelivered ${all.join(',')}`
     throw refusedError({
       host: names,
       message: `${operation} stays paused: the delivery has failed, and the next stage would lock out the clients on ${names}`,

@@ -1,7 +1,17 @@
 import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '#base/errors.ts'
-import { allowOldPassword, basic, changing, withFile, withHostOptions, sharedState } from '#session/command-options.ts'
+import {
+  sshUser,
+  sshKey,
+  sshSudo,
+  allowOldPassword,
+  basic,
+  changing,
+  withFile,
+  withHostOptions,
+  sharedState,
+} from '#session/command-options.ts'
 import { declareCommand } from '#session/declare-command.ts'
 
 export function addCluster(root: Command, end: (code: ExitCode) => void): void {
@@ -11,20 +21,17 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
   })
   withHostOptions(init, [
     'init',
-    "init --cluster prod --etcd 3.6.17 --nodes '10.0.0.1 10.0.0.2 10.0.0.3' --user deploy",
-    'init dr.ts --cluster dr --etcd 3.6.17 --nodes db1=10.1.0.1 --user root --tls off --no-try',
+    "init --cluster prod --etcd 3.6.17 --nodes '10.0.0.1 10.0.0.2 10.0.0.3' --ssh-user deploy",
+    'init dr.ts --cluster dr --etcd 3.6.17 --nodes db1=10.1.0.1 --ssh-user root --tls off --no-try',
   ])
     .description('create an inventory: ask for all values without a flag, and test the hosts; never overwrites a file')
     .argument('[file]', 'file to create (default: inventory.ts)')
     .option('--cluster <name>', 'name of the cluster')
     .option('--etcd <version>', 'full version of etcd, such as 3.6.17')
     .option('--nodes <list>', 'addresses, or NAME=ADDRESS, separated by spaces or commas')
-    .option('--user <name>', 'SSH user (default: the same as ssh)')
-    .option('--key <file>', 'private key (default: the keys of your SSH agent and the default keys in ~/.ssh)')
-    .option(
-      '--sudo <how>',
-      'use sudo: yes (without password), no, or the source of its password: prompt, env:NAME or file:PATH',
-    )
+    .option('--ssh-user <name>', sshUser)
+    .option('--ssh-key <file>', sshKey)
+    .option('--ssh-sudo <how>', sshSudo)
     .option('--tls <mode>', 'mutual, server or off (default: mutual)')
     .option('--state <how>', sharedState)
     .option('--no-try', 'do not connect to the hosts')

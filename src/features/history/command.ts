@@ -20,13 +20,13 @@ export interface HistoryJson {
   unread: string[]
 }
 
-export function history(options: CommonOptions & { last: number }): Promise<ExitCode> {
+export function history(options: CommonOptions & { limit: number }): Promise<ExitCode> {
   return withSession({ command: 'history', stdout: 'answer' }, options, async (session) => {
     const { outputs, failures } = await readHistories(session)
     if (outputs.length === 0) throw combineErrors([...failures.values()], 'the history could not be read on any host')
     for (const [host, { message }] of failures)
       session.emit({ type: 'warning', host, message: `its history is left out: ${message}` })
-    const entries = mergeHistories(outputs).slice(-options.last)
+    const entries = mergeHistories(outputs).slice(-options.limit)
     const output: HistoryJson = { v: 1, type: 'history', entries, unread: [...failures.keys()].toSorted() }
     session.answer(`${options.json === true ? JSON.stringify(output) : await historyText(output)}\n`)
     return exitCode.done

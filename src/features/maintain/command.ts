@@ -1,4 +1,5 @@
 import { DeployError, DeployErrors, exitCode, refusedError, warningOf, type ExitCode } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import { renewDue } from '#features/certificates/api.ts'
 import { defragmentUnused } from '#features/space/api.ts'
@@ -164,6 +165,9 @@ async function formedStore({ cluster, state }: Session): Promise<PkiStore> {
   if (store?.records.formed !== undefined) return store
   throw refusedError({
     message: `${cluster.pki.dir} knows no running cluster ${cluster.name}, so nothing can be maintained`,
-    next: ['if the cluster exists, copy its pki/ to this machine: docs/ci.md', `if not, create it: ${suggest`up`}`],
+    next: [
+      `if the cluster exists, copy its pki/ to this machine: ${manual('docs/ci.md')}`,
+      `if not, create it: ${suggest`up`}`,
+    ],
   })
 }

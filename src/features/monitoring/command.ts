@@ -5,6 +5,7 @@ import { stringify } from 'yaml'
 
 import { writeFiles } from '#base/durable-files.ts'
 import { exitCode, type ExitCode } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import { withLocalSession, type LocalSession } from '#session/local-session.ts'
@@ -44,7 +45,9 @@ export function monitoring(options: MonitoringOptions): Promise<ExitCode> {
     printNote(`Prometheus scrapes ${targets.map(({ scheme, address }) => `${scheme}://${address}`).join(', ')}`)
     if (cluster.backup === undefined) printNote('the inventory sets no backup, so no alert watches backups')
     printNote(`next: add the entries of ${names.scrape} to prometheus.yml, and let its user read ${dir}`)
-    printNote(`next: for alarms and certificates, run ${suggest`status --metrics`} from cron (docs/monitoring.md)`)
+    printNote(
+      `next: for alarms and certificates, run ${suggest`status --metrics`} from cron (${manual('docs/monitoring.md')})`,
+    )
     return exitCode.done
   })
 }

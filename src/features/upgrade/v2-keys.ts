@@ -1,4 +1,5 @@
 import { exitCode } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import { shellFile } from '#base/shell-file.ts'
 import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
@@ -100,7 +101,7 @@ export function hasV2Content(cluster: Cluster, on: ReachedHost): boolean {
 function waysToDelete(from: string, to: string): string[] {
   return [
     `set 'enable-v2': true in the settings (with version: '${from}' in the inventory), and run ${suggest`up`}`,
-    'delete them as "Keys of the v2 API" in docs/upgrades.md shows',
+    `delete them as "Keys of the v2 API" in ${manual('docs/upgrades.md')} shows`,
     `remove enable-v2, run ${suggest`up`}, then: ${suggest`upgrade ${to}`}`,
   ]
 }

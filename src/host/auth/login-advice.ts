@@ -38,7 +38,7 @@ export function loginAdvice(
       )
   }
   if (identities.length === 0 && !hasOfferedKey && target.password === undefined)
-    lines.push('name your private key: ssh.key in the inventory, or --key FILE with init and adopt')
+    lines.push('name your private key: ssh.key in the inventory, or --ssh-key FILE with init and adopt')
   const byHand = `try by hand: ssh -p ${target.port} ${target.user}@${target.host}`
   if (isKeyTaken || (!hasOfferedKey && lines.length > 0)) return [...lines, byHand]
   lines.push(`${byHand}; the host needs your public key in ~/.ssh/authorized_keys`)

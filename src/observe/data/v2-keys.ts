@@ -1,4 +1,5 @@
 import { DeployError } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import { walDirOf } from '#deployed/layout.ts'
 import type { Emit } from '#engine/events.ts'
 import type { Problem } from '#engine/problem.ts'
@@ -32,7 +33,7 @@ export function v2KeysText(keys: readonly string[]): string {
 export function v2Warnings(observed: ObservedState): Problem[] {
   const message = v2Sentence(v2KeysOf(observed))
   if (message === undefined) return []
-  const next = 'save them separately, or move them to the v3 API: see "Keys of the v2 API" in docs/upgrades.md'
+  const next = `save them separately, or move them to the v3 API: see "Keys of the v2 API" in ${manual('docs/upgrades.md')}`
   return [{ error: new DeployError({ message, next }), warning: true }]
 }
 

@@ -1,3 +1,4 @@
+import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 
@@ -94,7 +95,7 @@ function noMajority(missing: readonly string[]): Finding {
     message: 'the members have different data, and no majority agrees',
     next: [
       ...compareAgain(missing),
-      'choose the member whose data to keep: docs/integrity.md, "If no majority agrees"',
+      `choose the member whose data to keep: see "If no majority agrees" in ${manual('docs/integrity.md')}`,
     ],
   }
 }

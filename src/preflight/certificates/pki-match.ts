@@ -58,7 +58,7 @@ export function checkPkiMatch(cluster: Cluster, observed: ObservedState, store: 
           message: `${store.folder} has an older certificate of the CA "${renewed.subject}" than this host`,
         },
         `the certificate with SHA-256 ${renewed.fingerprint}`,
-        `or import the renewed certificate: ${suggest`certs import-ca --cert FILE --key FILE`}`,
+        `or import the renewed certificate: ${suggest`certs import-ca --ca-cert FILE --ca-key FILE`}`,
       )
     if (isPast(store, authorities))
       return other(

@@ -1,4 +1,5 @@
 import { DeployError } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
 import { compareVersions, sameSeries } from '#etcd/releases/versions.ts'
@@ -21,7 +22,7 @@ export function releaseProblems(
       .toSorted(compareVersions)
       .at(-1)
     if (fixed === undefined) return []
-    const way = sameSeries(fixed, version) ? suggest`upgrade ${fixed}` : 'docs/upgrades.md has the steps'
+    const way = sameSeries(fixed, version) ? suggest`upgrade ${fixed}` : `${manual('docs/upgrades.md')} has the steps`
     const error = new DeployError({
       message: `etcd ${version} has known bugs that endanger data or security`,
       next: [

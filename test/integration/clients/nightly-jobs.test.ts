@@ -91,14 +91,14 @@ describe('deliveries and a CA rotation', { timeout: 200_000 }, () => {
   test('--continue does not pass a failed delivery, unless it names the machine', async () => {
     await hostOutput('node4', 'mv /etc/app /etc/app.old; touch /etc/app')
     const held = await rotate('--continue')
-    expect([held.code, problemText(held)]).toEqual([3, expect.stringContaining(`--without ${outside}`)])
+    expect([held.code, problemText(held)]).toEqual([3, expect.stringContaining(`--allow-undelivered ${outside}`)])
     expect((await storeOf(site)).generation).toBe(1)
-    expect((await rotate('--continue', '--without', 'db9')).code).toBe(2)
+    expect((await rotate('--continue', '--allow-undelivered', 'db9')).code).toBe(2)
     await hostOutput('node4', 'rm /etc/app; mv /etc/app.old /etc/app; touch /run/broken')
     expect(summaryOf(await rotate('--continue')).pausedAfter).toBe('certificates of the new CA')
     expect((await rotate('--no-pause')).code).toBe(3)
     expect((await storeOf(site)).trusted).toEqual([1, 2])
-    await expectDone(rotate('--continue', '--without', outside))
+    await expectDone(rotate('--continue', '--allow-undelivered', outside))
     expect((await storeOf(site)).trusted).toEqual([2])
     // The failed reload of the named machine has not held up this one.
     await hostOutput('node1', 'test -s /etc/app/.app.reloaded')

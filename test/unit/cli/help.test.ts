@@ -29,7 +29,7 @@ describe.each(all.map(({ name, command }) => [name, command] as const))('%s --he
 
   test('has examples of this command with valid options', () => {
     expect(examples.length).toBeGreaterThan(0)
-    const known = command.options.flatMap(({ long, short }) => [long, short])
+    const known = command.options.flatMap(({ long, short, hidden }) => (hidden ? [] : [long, short]))
     for (const example of examples) {
       expect(example.startsWith(name), example).toBe(true)
       for (const option of (example.split(/ \| | -- /)[0] ?? '').split(' ').filter((word) => /^-./.test(word)))

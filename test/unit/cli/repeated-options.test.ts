@@ -4,14 +4,7 @@ import { expect, test } from 'vitest'
 import { program } from '#cli/program.ts'
 import { isList } from '#cli/repeated-options.ts'
 import { below, misuse } from '../../docs/parse-call.ts'
-
-async function optionsOf(line: string): Promise<object> {
-  const root = program('0.0.0', () => {})
-  let options = {}
-  for (const command of below(root)) command.action(() => void (options = command.opts()))
-  await root.parseAsync(line.split(' '), { from: 'user' })
-  return options
-}
+import { optionsOf } from './options-of.ts'
 
 test.each([
   ['exec --rolling --reboot --on node1 --on node2', { on: 'node1,node2' }],

@@ -12,6 +12,7 @@ interface Found {
   place: string
   /** The text, with a `1` for each value. */
   text: string
+  /** The function that gets the text. */
   tag?: string | undefined
   isInFunction: boolean
 }
@@ -50,15 +51,23 @@ test('no text has a command that suggest has not built', () => {
   expect(typed.map(({ place, text }) => `${place}: ${text}`)).toEqual([])
 })
 
+// test/unit/docs/links.test.ts checks that these pages and their headings exist.
+test('each text names a page by its path in the installation', () => {
+  const naming = all.filter(({ text }) => /docs\/[\w-]+\.md/.test(text))
+  expect(naming.length).toBeGreaterThan(20)
+  expect(naming.filter(({ tag }) => tag !== 'manual')).toEqual([])
+})
+
 function textsOf(file: string): Found[] {
   const source = readFileSync(file, 'utf8')
-  if (!/etcd-deploy |suggest/.test(source)) return []
+  if (!/etcd-deploy |suggest|docs\//.test(source)) return []
   const found: Found[] = []
   traverse(parse(source, { sourceType: 'module', plugins: ['typescript'] }), (node, ancestors) => {
     const text = textOf(node)
     if (text === undefined) return
     const parent = ancestors.at(-1)?.node
-    const tag = parent?.type === 'TaggedTemplateExpression' && 'name' in parent.tag ? parent.tag.name : undefined
+    const taker = parent && ('tag' in parent ? parent.tag : 'callee' in parent ? parent.callee : undefined)
+    const tag = taker?.type === 'Identifier' ? taker.name : undefined
     const isInFunction = ancestors.some((each) => isFunction(each.node))
     found.push({ place: `${file}:${node.loc?.start.line}`, text, tag, isInFunction })
   })

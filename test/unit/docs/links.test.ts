@@ -29,7 +29,7 @@ test('each page and heading that the program names exists', () => {
   const links = source.match(/\bdocs\/[\w/-]+\.md(#[\w-]+)?/g) ?? []
   expect(links).toContain('docs/adopt.md#kubeadm')
   expect(links.flatMap((text) => brokenLink({ page: 'README.md', line: 0, text }) ?? [])).toEqual([])
-  const quoted = [...source.matchAll(/"([^"\n]+)" in (docs\/[\w-]+\.md)/g)]
+  const quoted = [...source.matchAll(/"([^"\n]+)" in \$\{manual\('(docs\/[\w-]+\.md)/g)]
   expect(quoted).not.toEqual([])
   for (const { 1: heading = '', 2: page = '' } of quoted)
     expect(read(page).replaceAll('`', '')).toContain(`# ${heading}`)

@@ -37,7 +37,14 @@ test('init keeps a relative path right if the inventory is behind a link, as in 
   symlinkSync('private/tmp', join(root, 'tmp'))
   const [inventory, key] = [join(root, 'tmp/inventory.ts'), join(root, 'key')]
   writeFileSync(key, '')
-  const options = { inventory, cluster: 'prod', etcd: '3.6.17', nodes: '10.0.0.1', key: relative('.', key), try: false }
+  const options = {
+    inventory,
+    cluster: 'prod',
+    etcd: '3.6.17',
+    nodes: '10.0.0.1',
+    sshKey: relative('.', key),
+    try: false,
+  }
   expect(await init(options, '1.2.3')).toBe(0)
   const { nodes } = await loadInventory(inventory, { connects: false })
   expect(nodes[0]?.ssh.key).toEqual([key])

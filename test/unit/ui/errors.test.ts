@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 
 import { DeployError, DeployErrors } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import { noColors } from '#ui/colors.ts'
 import { errorJson, exitCodeOf, wordError } from '#ui/errors.ts'
 
@@ -95,7 +96,7 @@ describe('the code of an error', () => {
 
   test('is the last line of the text, if it is specific', () => {
     expect(wordError(locked, noColors)).toBe(
-      '✖ locked\n    next      wait\n    code      cluster-locked (docs/troubleshooting.md)',
+      `✖ locked\n    next      wait\n    code      cluster-locked (${manual('docs/troubleshooting.md')})`,
     )
     expect(wordError(new DeployError({ message: 'locked' }), noColors)).toBe('✖ locked')
   })

@@ -1,3 +1,4 @@
+import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import { starterText } from '#etcd/found-member.ts'
 import { caKeyOf } from '#found/access.ts'
@@ -91,8 +92,8 @@ function dangers(
             next: [
               'replace etcd.local in the ConfigMap kube-system/kubeadm-config by the lines below',
               isRenewed
-                ? 'renew the client certificate of kube-apiserver every year: docs/adopt.md#kubeadm'
-                : 'kubeadm no longer renews apiserver-etcd-client: docs/adopt.md#kubeadm',
+                ? `renew the client certificate of kube-apiserver every year: ${manual('docs/adopt.md#kubeadm')}`
+                : `kubeadm no longer renews apiserver-etcd-client: ${manual('docs/adopt.md#kubeadm')}`,
               'before a kubeadm reset of a host: --skip-phases=remove-etcd-member',
             ],
           },

@@ -1,4 +1,5 @@
 import { refusedError } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { confirmedOr } from '#session/confirm.ts'
 import type { Session } from '#session/session.ts'
@@ -24,7 +25,7 @@ export async function askForConsent(
   const lacksKey = command.includes('--convert') && differences.some(({ after }) => after.includes(newCa))
   const next = [
     ...(lacksKey ? ['if you have the key of the CA, no new one is needed: add --ca-cert FILE --ca-key FILE'] : []),
-    'to keep the present state, correct the inventory or the running members, if possible: docs/adopt.md#differences',
+    `to keep the present state, correct the inventory or the running members, if possible: ${manual('docs/adopt.md#differences')}`,
     `to accept the changes: ${command}`,
   ]
   const question = `The conversion changes who may connect, or where (${subjects.join('; ')}). Accept that?`

@@ -1,3 +1,4 @@
+import { manual } from '#base/manual.ts'
 import { starterText } from '#etcd/found-member.ts'
 import type { FoundEtcd } from '#found/etcd.ts'
 import type { NodeName } from '#inventory/model.ts'
@@ -73,7 +74,7 @@ function ofStarter(etcd: FoundEtcd): Fix[] {
       return [
         {
           message: `it runs ${starterText(starter)}, which etcd-deploy cannot end and give back`,
-          next: 'move its data to a new cluster instead: docs/adopt.md#by-snapshot',
+          next: `move its data to a new cluster instead: ${manual('docs/adopt.md#by-snapshot')}`,
         },
       ]
   }
@@ -87,7 +88,7 @@ function ownUnit({ account, cwd, pid }: FoundEtcd, message: string): Fix {
   ]
   return {
     message,
-    next: `give etcd a unit of its own, one member after the other: ${steps.join('; ')}. See docs/adopt.md#give-etcd-a-unit-of-its-own`,
+    next: `give etcd a unit of its own, one member after the other: ${steps.join('; ')}. See ${manual('docs/adopt.md#give-etcd-a-unit-of-its-own')}`,
   }
 }
 

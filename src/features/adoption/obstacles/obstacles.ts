@@ -1,3 +1,4 @@
+import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
 import { caKeyOf, clientCertificates } from '#found/access.ts'
@@ -46,7 +47,7 @@ function ofMember(member: SurveyedMember, survey: Survey, now: Date): Obstacle[]
     ...(etcd.data === undefined && !etcd.isDeleted
       ? found(
           `the host does not have its data directory ${etcd.dataDir} at the same path`,
-          'move its data to a new cluster instead: docs/adopt.md#by-snapshot',
+          `move its data to a new cluster instead: ${manual('docs/adopt.md#by-snapshot')}`,
         )
       : []),
     ...(entry.peerUrls.length > 1

@@ -1,3 +1,4 @@
+import { manual } from '#base/manual.ts'
 import { issuerOf, trustedAt } from '#found/admission.ts'
 import { certificateAt, fileOf, type FoundEtcd } from '#found/etcd.ts'
 import type { Obstacle } from './obstacles.ts'
@@ -33,7 +34,7 @@ function inRounds(message: string, rounds: readonly string[]): Fix {
   const steps = rounds.map((round, index) => (rounds.length === 1 ? round : `(${index + 1}) ${round}`)).join('; ')
   return {
     message,
-    next: `restart one member after the other${rounds.length === 1 ? '' : ', for each step'}: ${steps}. See docs/adopt.md#change-tls-before-the-conversion`,
+    next: `restart one member after the other${rounds.length === 1 ? '' : ', for each step'}: ${steps}. See ${manual('docs/adopt.md#change-tls-before-the-conversion')}`,
   }
 }
 

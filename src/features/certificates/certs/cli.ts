@@ -50,8 +50,10 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     .argument('<name>', 'name of the client')
     .addOption(new Option('--format <format>', 'output format').choices(['pem', 'p12', 'secret']).makeOptionMandatory())
     .option('--out <path>', 'directory (pem, default ./NAME) or file (p12, default ./NAME.p12; secret, default stdout)')
-    .option('--password-env <variable>', 'environment variable with the password of the PKCS#12 file')
-    .option('--password-file <file>', 'file with this password; if neither option is given, the command asks for it')
+    .option(
+      '--password <source>',
+      'where the password of the PKCS#12 file comes from: prompt (default), env:NAME or file:PATH',
+    )
     .action(async (name, options) => end(await (await import('./export.ts')).certsExport(name, options)))
 
   const revoke = declareCommand(certs, 'revoke', { kind: 'renews', connectMs: 10_000 })
@@ -70,19 +72,18 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
 
   const importCa = declareCommand(certs, 'import-ca', { kind: 'changes', needs: 'the inventory' })
   basic(importCa, [
-    'certs import-ca --cert /etc/etcd/pki/ca.crt --key /etc/etcd/pki/ca.key',
-    'certs import-ca prod.ts --p12 ca.p12 --passphrase-file ca.pass',
+    'certs import-ca --ca-cert /etc/etcd/pki/ca.crt --ca-key /etc/etcd/pki/ca.key',
+    'certs import-ca prod.ts --p12 ca.p12 --passphrase file:ca.pass',
   ])
     .description('import an existing CA, before the first up or for rotate-certs --ca --to imported')
     .argument('[inventory]', 'inventory file')
-    .option('--cert <file>', 'certificate of the CA, PEM or DER')
-    .option('--key <file>', 'its private key, PEM')
+    .option('--ca-cert <file>', 'certificate of the CA, PEM or DER')
+    .option('--ca-key <file>', 'its private key, PEM')
     .option('--p12 <file>', 'PKCS#12 file with the certificate and the key')
     .option('--crl <file>', 'its revocation list, so that revoked certificates stay revoked')
-    .option('--passphrase-env <variable>', 'environment variable with the passphrase of the key')
     .option(
-      '--passphrase-file <file>',
-      'file with this passphrase; if neither option is given, the command asks for it if the key is encrypted',
+      '--passphrase <source>',
+      'where the passphrase of an encrypted key comes from: prompt (default), env:NAME or file:PATH',
     )
     .option('--accept-new-host-keys', `with state: ${acceptNewHostKeys}`)
     .action(async (file, options) => end(await (await import('./import-ca.ts')).certsImportCa(withFile(options, file))))

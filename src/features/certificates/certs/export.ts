@@ -18,8 +18,7 @@ import { secretOption } from './options.ts'
 export interface ExportOptions extends CommonOptions {
   format: 'pem' | 'p12' | 'secret'
   out?: string
-  passwordEnv?: string
-  passwordFile?: string
+  password?: string
 }
 
 export function certsExport(name: string, options: ExportOptions): Promise<ExitCode> {
@@ -49,8 +48,11 @@ async function exportPem(session: LocalSession, store: PkiStore, leaf: StoredLea
 
 async function exportPkcs12(session: LocalSession, store: PkiStore, leaf: StoredLeaf, options: ExportOptions) {
   const file = resolve(options.out ?? `${leaf.name}.p12`)
-  const flags = { flag: '--password', env: options.passwordEnv, file: options.passwordFile } as const
-  const password = await secretOption(session, flags, { label: `password for ${leaf.name}.p12`, twice: true })
+  const password = await secretOption(session, options.password, {
+    flag: '--password',
+    label: `password for ${leaf.name}.p12`,
+    twice: true,
+  })
   if (password.reveal() === '') throw usageError('the password is empty')
   const content = await makePkcs12(leaf, store.clientTrust(), { name: leaf.name, password })
   await replaceIfAllowed(session, file, content)

@@ -1,4 +1,5 @@
 import { exitCode, usageError, type ExitCode } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import { namesLeftOut, refuseUnfitCa } from '#desired/ca-limits.ts'
 import { isSameCa, signedBy } from '#pki/certificate.ts'
@@ -10,12 +11,11 @@ import { refuseImportBesideSigner } from '../signer/rotation.ts'
 import { secretOption } from './options.ts'
 
 export interface ImportOptions extends CommonOptions {
-  cert?: string
-  key?: string
+  caCert?: string
+  caKey?: string
   p12?: string
   crl?: string
-  passphraseEnv?: string
-  passphraseFile?: string
+  passphrase?: string
 }
 
 export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
@@ -25,9 +25,8 @@ export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
     refuseImportBesideSigner(cluster)
     const now = new Date()
     const file = 'p12' in source ? source.p12 : source.key
-    const flags = { flag: '--passphrase', env: options.passphraseEnv, file: options.passphraseFile } as const
     const ca = await readForeignCa(source, now, async () =>
-      secretOption(session, flags, { label: `passphrase of ${file}` }),
+      secretOption(session, options.passphrase, { flag: '--passphrase', label: `passphrase of ${file}` }),
     )
     const { fingerprint } = ca.certificate
     const isKnown = store?.authorities.some(({ certificate }) => certificate.fingerprint === fingerprint) === true
@@ -73,15 +72,15 @@ export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
   })
 }
 
-function sourceOf({ cert, key, p12 }: ImportOptions): CaSource {
+function sourceOf({ caCert: cert, caKey: key, p12 }: ImportOptions): CaSource {
   if (p12 !== undefined && cert === undefined && key === undefined) return { p12 }
   if (p12 === undefined && cert !== undefined && key !== undefined) return { cert, key }
   throw usageError(
-    'name one CA: either --cert FILE and --key FILE, or --p12 FILE',
+    'name one CA: either --ca-cert FILE and --ca-key FILE, or --p12 FILE',
     cert !== undefined && p12 === undefined
       ? [
           'etcd-deploy signs the certificates of members itself, and needs the key of the CA for that',
-          `if your company gives its key to no one, let its CA sign: set tls.signer (docs/signer.md); or import none: ${suggest`up`} creates a CA`,
+          `if your company gives its key to no one, let its CA sign: set tls.signer (${manual('docs/signer.md')}); or import none: ${suggest`up`} creates a CA`,
         ]
       : [],
   )

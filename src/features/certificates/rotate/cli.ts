@@ -2,13 +2,10 @@ import { InvalidArgumentError, Option, type Command } from '@commander-js/extra-
 
 import type { ExitCode } from '#base/errors.ts'
 import type { LeafKind } from '#pki/leaf.ts'
-import { changing, useBackup, withFile } from '#session/command-options.ts'
+import { allowUndelivered, changing, useBackup, withFile } from '#session/command-options.ts'
 import { declareCommand } from '#session/declare-command.ts'
 import { daysOf } from '#session/options.ts'
 import type { RotateOptions } from './command.ts'
-
-export const withoutMachines =
-  'pass a pause although the delivery to these machines of clients fails (names, separated by commas)'
 
 export function addRotateCerts(root: Command, end: (code: ExitCode) => void): void {
   const rotateCerts = declareCommand(root, 'rotate-certs', {
@@ -38,7 +35,7 @@ export function addRotateCerts(root: Command, end: (code: ExitCode) => void): vo
     )
     .option('--continue', 'continue the CA rotation after its pause')
     .option('--no-pause', 'skip all pauses, if no clients run outside the hosts')
-    .option('--without <names>', withoutMachines)
+    .option('--allow-undelivered <names>', allowUndelivered)
     .option('--abort', 'return to the old CA; possible until members trust only the new one')
     .addOption(new Option('--to <ca>', 'use the CA that was imported with certs import-ca').choices(['imported']))
     .option('--no-snapshot', 'save no snapshot before a CA rotation')
@@ -55,7 +52,7 @@ function refuseWithoutCa(command: Pick<Command, 'error'>, options: RotateOptions
   const ofCa = [
     options.continue === true ? '--continue' : undefined,
     options.pause === false ? '--no-pause' : undefined,
-    options.without === undefined ? undefined : '--without',
+    options.allowUndelivered === undefined ? undefined : '--allow-undelivered',
     options.abort === true ? '--abort' : undefined,
     options.to === undefined ? undefined : '--to',
     options.snapshot === false ? '--no-snapshot' : undefined,

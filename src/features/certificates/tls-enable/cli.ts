@@ -1,9 +1,16 @@
 import { Option, type Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '#base/errors.ts'
-import { abort, allowDowntime, noSnapshot, useBackup, withFile, withHostOptions } from '#session/command-options.ts'
+import {
+  allowUndelivered,
+  abort,
+  allowDowntime,
+  noSnapshot,
+  useBackup,
+  withFile,
+  withHostOptions,
+} from '#session/command-options.ts'
 import { declareCommand, declareParent } from '#session/declare-command.ts'
-import { withoutMachines } from '../rotate/cli.ts'
 
 export function addTls(root: Command, end: (code: ExitCode) => void): void {
   const tls = declareParent(root, 'tls', {
@@ -22,7 +29,7 @@ export function addTls(root: Command, end: (code: ExitCode) => void): void {
     )
     .option('--continue', 'continue after the pause, when all clients use https')
     .option('--no-pause', 'skip the pause, if no clients run outside the hosts')
-    .option('--without <names>', withoutMachines)
+    .option('--allow-undelivered <names>', allowUndelivered)
     .option('--no-snapshot', noSnapshot)
     .option('--use-backup', useBackup)
     .action(async (file, options) => end(await (await import('./command.ts')).tlsEnable(withFile(options, file))))

@@ -2,6 +2,7 @@ import { stat } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
 
 import { exitCode, usageError, combineErrors, type ExitCode } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import type { Problem } from '#engine/problem.ts'
 import { loadModule } from '#inventory/loading/module.ts'
 import type { ObservedState } from '#observe/state.ts'
@@ -71,7 +72,7 @@ async function loadPlaybook(path: string): Promise<Playbook> {
   const exported = withCurrentFields(module['default'])
   const problems = playbookProblems(exported)
   if (problems.length > 0) {
-    const next = 'see docs/playbooks.md'
+    const next = `see ${manual('docs/playbooks.md')}`
     const errors = problems.map((problem) => usageError(`${basename(file)}: ${problem}`, next))
     throw combineErrors(errors, `${file} has ${errors.length} problems`)
   }

@@ -1,4 +1,5 @@
 import { DeployErrors, usageError, DeployError } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import type { EtcdChange, EtcdStep, EtcdStage } from '#desired/state.ts'
 import { nextWave } from '#engine/plan.ts'
 
@@ -74,7 +75,7 @@ function isListOfTexts(value: unknown): boolean {
 }
 
 function wrong({ name }: EtcdStep, message: string): DeployError {
-  const next = 'see docs/playbooks.md'
+  const next = `see ${manual('docs/playbooks.md')}`
   return usageError(`step ${name}: ${message}`, next)
 }
 

@@ -1,3 +1,4 @@
+import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import { refusal, refusalOn, type Problem } from '#engine/problem.ts'
 import { quotaOf } from '#etcd/quota.ts'
@@ -70,6 +71,6 @@ export function cautions(preview: Preview, limits: Limits, hasPauses: boolean): 
     largestRequestBytes > limits.requestBytes &&
       `the largest keys may not fit into a transaction, as max-request-bytes is ${bytesText(limits.requestBytes)}: those are written alone, if etcd accepts them`,
     mayLackOwners &&
-      'the controllers of Kubernetes act on restored objects at once, and delete those whose owner is missing: see docs/undo.md',
+      `the controllers of Kubernetes act on restored objects at once, and delete those whose owner is missing: see ${manual('docs/undo.md')}`,
   ].filter((line) => line !== false)
 }

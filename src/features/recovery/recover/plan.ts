@@ -1,6 +1,7 @@
 import { resolve } from 'node:path'
 
 import { refusedError, usageError, type DeployError } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import { suggest, words, type Suggestion } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
@@ -154,7 +155,7 @@ function nothingToRecover({ cluster }: Session, options: RecoverOptions, { store
     message: `${cluster.pki.dir} records no cluster that could be recovered`,
     next: [
       ...(store === undefined ? ['if you have a copy of pki/, also an old one, put it beside the inventory'] : []),
-      ...(survivors.length === 0 ? ofEmptyHosts : ['without pki/, see "pki/ is lost" in docs/restore.md']),
+      ...(survivors.length === 0 ? ofEmptyHosts : [`without pki/, see "pki/ is lost" in ${manual('docs/restore.md')}`]),
     ],
   })
 }

@@ -1,6 +1,8 @@
 import { DeployError, exitCode, refusedError, usageError, type ExitCode } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import type { Secret } from '#base/secret.ts'
 import { suggest } from '#base/suggest.ts'
+import { sourceOf } from '#editing/answers.ts'
 import { secretText } from '#inventory/explain/entry.ts'
 import type { SecretSource } from '#inventory/model.ts'
 import type { CommonOptions } from '#session/options.ts'
@@ -13,7 +15,6 @@ import { writtenInventory } from '../inventory.ts'
 import { appliedNow, fetchNewer, partsOf, vaultIn } from '../run/parts.ts'
 import { agreement, outdatedOf } from '../standing/compare.ts'
 import { confirmUndoing } from '../standing/report.ts'
-import { sourceOf } from '../takeover/session.ts'
 import { withStateLocked, withStateSession } from './session.ts'
 
 export interface PassphraseOptions extends CommonOptions {
@@ -82,7 +83,7 @@ export function statePassphrase(options: PassphraseOptions): Promise<ExitCode> {
     emit({ type: 'note', message: `its inventory is now ${cluster.file}` })
     emit({
       type: 'note',
-      message: 'earlier copies keep the old passphrase, and have the same CA: see docs/shared-state.md',
+      message: `earlier copies keep the old passphrase, and have the same CA: see ${manual('docs/shared-state.md')}`,
     })
     return exitCode.done
   })

@@ -1,4 +1,5 @@
 import { DeployError, exitCode } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import { digestOf } from '../files.ts'
 import type { Opened } from '../format/stored.ts'
 import type { Vault } from '../format/vault.ts'
@@ -97,7 +98,7 @@ export function wrongPassphrase(where: string): DeployError {
     message: `wrong passphrase: it does not open the shared state ${where}`,
     next: [
       'check it for typing errors and spaces; another administrator may have changed it',
-      'only if no administrator has it any more, see "A lost passphrase" in docs/shared-state.md',
+      `only if no administrator has it any more, see "A lost passphrase" in ${manual('docs/shared-state.md')}`,
     ],
     exitCode: exitCode.usage,
   })

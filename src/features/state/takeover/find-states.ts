@@ -1,6 +1,7 @@
 import { basename, resolve } from 'node:path'
 
 import { DeployError, refusedError, usageError } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { sharedStatePath, sharedStatePattern, sharedStatesIn } from '#deployed/shared-state-path.ts'
 import { answersOf, type Raw } from '#editing/answers.ts'
@@ -77,7 +78,7 @@ async function firstState(
         tried: `list ${sharedStatePattern}`,
         next: [
           'try another host of the cluster',
-          'a cluster has one only if its inventory has state: docs/shared-state.md',
+          `a cluster has one only if its inventory has state: ${manual('docs/shared-state.md')}`,
         ],
       })
     if (path === undefined || other !== undefined)
@@ -148,8 +149,12 @@ async function statesOn(
 
 /** The `ssh` of an inventory, from the flags that `init` has too. */
 async function loginOf({ options }: Takeover, address: string, sudo: string | undefined): Promise<Raw> {
-  const { host, user = options.user } = parseJump(address)
-  const given = { ...(user && { user }), ...(options.key && { key: options.key }), ...(sudo && { sudo }) }
+  const { host, user = options.sshUser } = parseJump(address)
+  const given = {
+    ...(user && { sshUser: user }),
+    ...(options.sshKey && { sshKey: options.sshKey }),
+    ...(sudo && { sshSudo: sudo }),
+  }
   const problemsOf = (raw: Raw) => {
     const found = examineInventory(raw, { file: place(), connects: true })
     return found.kind === 'wrong' ? found.problems : []
@@ -159,7 +164,7 @@ async function loginOf({ options }: Takeover, address: string, sudo: string | un
   return (raw['ssh'] ?? {}) as Raw
 }
 
-/** The key in the inventory is that of another administrator. Without `--key`, the usual keys of this one are tried. */
+/** The key in the inventory is that of another administrator. Without `--ssh-key`, the usual keys are tried. */
 function withLogin(value: Raw, login: Raw): Raw {
   const replaced = (ssh: unknown): Raw => {
     const { key: _, passphrase: __, ...rest } = (ssh ?? {}) as Raw

@@ -1,10 +1,7 @@
-import { homedir } from 'node:os'
-
 import { usageError, type ExitCode } from '#base/errors.ts'
-import { secretIn } from '#editing/answers.ts'
+import { sourceOf } from '#editing/answers.ts'
 import type { Emit } from '#engine/events.ts'
-import type { RevealSecret, SecretSource } from '#inventory/model.ts'
-import { secretSource } from '#inventory/secret-source.ts'
+import type { RevealSecret } from '#inventory/model.ts'
 import { openDialog } from '#session/dialog.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
@@ -17,8 +14,8 @@ export interface TakeoverOptions extends CommonOptions {
   /** `prompt`, `env:NAME` or `file:PATH`. */
   passphrase?: string
   cluster?: string
-  user?: string
-  key?: string
+  sshUser?: string
+  sshKey?: string
 }
 
 /** A running command that has no inventory yet. */
@@ -58,13 +55,6 @@ export function withTakeover(
       stopListening()
     }
   })
-}
-
-/** Parses an option that names a secret's source. The error never shows the value, which may be the secret itself. */
-export function sourceOf(flag: string, text: string, label: string): SecretSource {
-  const source = secretSource(secretIn(text), label, { home: homedir(), folder: process.cwd() })
-  if (source !== undefined) return source
-  throw usageError(`${flag} takes the source of the passphrase: prompt, env:NAME or file:PATH`)
 }
 
 const usualVariable = 'ETCD_STATE_PASSPHRASE'

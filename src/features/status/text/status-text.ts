@@ -1,3 +1,4 @@
+import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import { hashesText } from '#observe/integrity/hashes-text.ts'
 import { claimCaution, claimRemoval } from '#preflight/unfinished.ts'
@@ -86,7 +87,9 @@ function lostHostLines({ quorum, members }: ClusterStatus, colors: Colors): stri
   const has = (wanted: MemberStatus['health']): boolean => members.some(({ health }) => health === wanted)
   const hasQuorum = quorum.survives >= 0
   if (!has('unreachable') || !(hasQuorum || has('unhealthy'))) return []
-  const guide = hasQuorum ? '"A member is down" in docs/emergencies.md' : '"Quorum is lost" in docs/emergencies.md'
+  const guide = hasQuorum
+    ? `"A member is down" in ${manual('docs/emergencies.md')}`
+    : `"Quorum is lost" in ${manual('docs/emergencies.md')}`
   return [markedLine('!', null, `if the unreachable hosts do not come back, follow ${guide}`, colors)]
 }
 

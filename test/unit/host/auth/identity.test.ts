@@ -176,7 +176,7 @@ describe('a login', () => {
     expect(await login(target([]), await means(target([]), never)).failure('it')).toMatchObject({
       host: 'node1',
       tried: 'nothing: no key, agent or password is given',
-      next: [expect.stringContaining('--key FILE'), expect.stringContaining('try by hand')],
+      next: [expect.stringContaining('--ssh-key FILE'), expect.stringContaining('try by hand')],
     })
   })
 })

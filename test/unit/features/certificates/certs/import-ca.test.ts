@@ -125,7 +125,7 @@ describe('refuses, and creates nothing', () => {
 
   test('an encrypted key without a passphrase and a terminal', async () => {
     const told = await at.certs('import-ca', '--cert', ca.cert, '--key', path('encrypted.key'))
-    expect(told).toMatchObject({ code: 3, stderr: expect.stringContaining('--passphrase-file') })
+    expect(told).toMatchObject({ code: 3, stderr: expect.stringContaining('--passphrase file:') })
   })
 
   test('a revocation list of another CA', async () => {

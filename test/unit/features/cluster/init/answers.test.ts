@@ -41,7 +41,14 @@ describe('without a terminal', () => {
 
   test('all flags are used', async () => {
     const nodes = 'db-1=10.0.0.1, db-2=fd00::2\n etcd3.example.com'
-    const { raw } = await answers({ ...needed, nodes, user: 'deploy', key: '/k', sudo: 'env:PW', tls: 'server' })
+    const { raw } = await answers({
+      ...needed,
+      nodes,
+      sshUser: 'deploy',
+      sshKey: '/k',
+      sshSudo: 'env:PW',
+      tls: 'server',
+    })
     expect(raw).toEqual({
       cluster: 'prod',
       version: '3.6.17',
@@ -77,9 +84,9 @@ describe('without a terminal', () => {
     [{ nodes: '10.0.0.1:2379' }, /^--nodes: nodes\.node1\.address: .*contains a port/],
     [{ nodes: '__proto__=10.0.0.1' }, /^--nodes: "__proto__" does not begin with a letter/],
     [{ nodes: '$(false)=10.0.0.1' }, /^--nodes: "\$\(false\)" does not begin with/],
-    [{ user: 'a b' }, /^--user: "a b" is not a valid user name/],
-    [{ sudo: 'maybe' }, /^--sudo: "maybe" is none of yes, no, prompt, env:NAME, file:PATH$/],
-    [{ sudo: 'env:1x' }, /^--sudo: ssh\.sudo\.password\.env: is not a valid variable name/],
+    [{ sshUser: 'a b' }, /^--ssh-user: "a b" is not a valid user name/],
+    [{ sshSudo: 'maybe' }, /^--ssh-sudo: "maybe" is none of yes, no, prompt, env:NAME, file:PATH$/],
+    [{ sshSudo: 'env:1x' }, /^--ssh-sudo: ssh\.sudo\.password\.env: is not a valid variable name/],
     [{ tls: 'mutal' }, /^--tls: "mutal" is not one of .*did you mean mutual\?$/],
   ])('an invalid flag fails the command with exit code 2: %j', async (wrong, message) => {
     await expect(answers({ ...needed, ...wrong })).rejects.toMatchObject({
@@ -89,9 +96,9 @@ describe('without a terminal', () => {
   })
 
   test('a missing key file fails the command', async () => {
-    await expect(answers({ ...needed, key: '/gone' }, undefined, false)).rejects.toMatchObject({
+    await expect(answers({ ...needed, sshKey: '/gone' }, undefined, false)).rejects.toMatchObject({
       exitCode: 2,
-      message: '--key: there is no file /gone',
+      message: '--ssh-key: there is no file /gone',
     })
   })
 
@@ -100,11 +107,11 @@ describe('without a terminal', () => {
     ['~/.ssh/id', '~/.ssh/id'],
     ['/srv/key', '/srv/key'],
   ])('a key %s is written as %s', async (key, written) => {
-    expect((await answers({ ...needed, key })).raw).toMatchObject({ ssh: { key: written } })
+    expect((await answers({ ...needed, sshKey: key })).raw).toMatchObject({ ssh: { key: written } })
   })
 
   test('the path of a key is written relative to the inventory', async () => {
-    const { raw } = await answers({ ...needed, key: 'id' })
+    const { raw } = await answers({ ...needed, sshKey: 'id' })
     const { key } = raw['ssh'] as { key: string }
     expect(key).toMatch(/^\.\.?\//)
     expect(join('/srv/prod', key)).toBe(join(process.cwd(), 'id'))
@@ -131,7 +138,7 @@ describe('on a terminal', () => {
   })
 
   test('with --yes, asks only required questions without a flag', async () => {
-    const { raw, asked } = await answers({ cluster: 'prod', nodes: '10.0.0.1', sudo: 'no', yes: true }, ['3.6.17'])
+    const { raw, asked } = await answers({ cluster: 'prod', nodes: '10.0.0.1', sshSudo: 'no', yes: true }, ['3.6.17'])
     expect(raw).toMatchObject({ version: '3.6.17', ssh: { sudo: false } })
     expect(asked).toEqual(['Full version of etcd, such as 3.6.17'])
   })

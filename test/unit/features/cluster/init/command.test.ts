@@ -40,7 +40,7 @@ function contentOf(name: string): string {
 }
 
 test('writes a readable inventory that loads', async () => {
-  expect(await initHere({ user: 'deploy', sudo: 'prompt', tls: 'mutual' })).toBe(0)
+  expect(await initHere({ sshUser: 'deploy', sshSudo: 'prompt', tls: 'mutual' })).toBe(0)
   expect(contentOf('inventory.ts')).toBe(`import { defineInventory } from 'etcd-deploy'
 
 // \`etcd-deploy inventory\` shows all values with their defaults, \`etcd-deploy plan\` shows what \`up\` would change.
@@ -75,7 +75,7 @@ export default defineInventory({
 test.each(["o'neil", '\\', '${process.exit()}', "'}),process.exit(),({'"])(
   'escapes special characters in values: %s',
   async (user) => {
-    expect(await initHere({ user })).toBe(0)
+    expect(await initHere({ sshUser: user })).toBe(0)
     const cluster = await loadInventory(join(directory, 'inventory.ts'), { connects: false })
     expect(cluster.nodes[0]?.ssh.user).toBe(user)
   },
@@ -195,8 +195,8 @@ test('asks for a second factor, and names the host', async () => {
 
 test('writes nothing if a host is not ready', async () => {
   // This login fails, whether an sshd listens or not.
-  const options = { nodes: '127.0.0.1', user: 'etcd-deploy-nobody', key: join(directory, 'key'), try: true }
-  writeFileSync(options.key, '')
+  const options = { nodes: '127.0.0.1', sshUser: 'etcd-deploy-nobody', sshKey: join(directory, 'key'), try: true }
+  writeFileSync(options.sshKey, '')
   expect([1, 3]).toContain(await initHere(options))
   expect(output.stderr).toContain('no inventory was written; to write it without these checks, add --no-try')
   expect(readdirSync(directory)).toEqual(['key'])

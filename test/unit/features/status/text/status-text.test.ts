@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 
+import { manual } from '#base/manual.ts'
 import type { ClusterStatus } from '#features/status/model.ts'
 import { noColors } from '#ui/colors.ts'
 import { away, cluster, metrics, reading, stopped } from '../../../observe/samples.ts'
@@ -44,7 +45,9 @@ test('an unreachable host is shown with the reason and numbered next steps', () 
   expect(text({ ...well, members: [away, ...others] })).toContain(
     `✖ ${first.name}: unreachable: no answer\n    1. is it up?\n    2. is sshd?\n`.trimEnd(),
   )
-  expect(text({ ...well, members: [away, ...others] })).toContain('"A member is down" in docs/emergencies.md')
+  expect(text({ ...well, members: [away, ...others] })).toContain(
+    `"A member is down" in ${manual('docs/emergencies.md')}`,
+  )
 })
 
 test('without quorum, the emergency page is named above the problems of the hosts', () => {
