@@ -6,20 +6,25 @@
 other=$1 peer_cert=$2 peer_key=$3 sides=; shift 3
 # The lock kills this script if the controller dies. Then no trap runs, and the lock removes what this note lists.
 note=${ed_lock_dir:+$ed_lock_dir/temps.$$.former}
-forget() { for side in $sides; do rm -rf -- "$side"; done; [ -z "$note" ] || rm -f -- "$note"; }
+# shellcheck disable=SC2086 # One path a word
+forget() { rm -rf -- $sides ${note:+"$note"}; }
 trap forget EXIT
 trap 'exit 1' HUP INT TERM PIPE
 side_of() { side=${1%/*}/.former.etcd-deploy.$$; }
+keep_previous() { # all replaced files; keeps those that belong to `side`
+  for file do
+    shift
+    if [ "${file%/*}" = "${side%/*}" ] && [ -e "$file" ]; then set -- "$@" "$file"; fi
+  done
+  [ $# = 0 ] || ln -- "$@" "$side/" 2>/dev/null || { rm -f -- "$side"/*; cp -p -- "$@" "$side/"; }
+}
 for path do
   side_of "$path"
-  case " $sides " in
-    *" $side "*) ;;
-    *)
-      [ -z "$note" ] || printf '%s\n' "$side" >>"$note"
-      rm -rf -- "$side"; mkdir -m 700 -- "$side"; sides="$sides $side"
-      ;;
-  esac
-  [ ! -e "$path" ] || ln -- "$path" "$side/" 2>/dev/null || cp -p -- "$path" "$side/"
+  case " $sides " in *" $side "*) continue ;; esac
+  [ -z "$note" ] || printf '%s\n' "$side" >>"$note"
+  [ ! -e "$side" ] || rm -rf -- "$side"
+  mkdir -m 700 -- "$side"; sides="$sides $side"
+  keep_previous "$@"
 done
 install_files
 restore() { for side in $sides; do set -- "$side"/*; [ ! -e "$1" ] || mv -f -t "${side%/*}" -- "$@"; done; }
@@ -33,6 +38,7 @@ status_of_other() (
 )
 reject() { restore; echo "#@ rejected-by $1"; printf '%s\n' "$output" >&2; exit 1; }
 point_to_member
+expect_small_answers
 three_tries status || reject etcdctl
 [ "$other" ] || exit 0
 side_of "$peer_cert"

@@ -96,8 +96,9 @@ ed_label() { # temporary file, target. Sets the SELinux label, if the host has t
 }
 
 # Runs one command for all listed files, one per line
+ed_all() (ed_exec_all "$@")
 # shellcheck disable=SC2086 # One path a line
-ed_all() (set -f; ed_list=$1; shift; IFS=$ed_nl; exec "$@" $ed_list)
+ed_exec_all() { set -f; ed_list=$1; shift; IFS=$ed_nl; exec "$@" $ed_list; }
 
 # Moves all files of one directory with one command, microseconds apart: etcd can read a certificate and its key at any moment, and rejects
 # connections if the two do not match.
@@ -190,8 +191,8 @@ ed_install() (
   [ -z "$ed_failed" ] || exit 1
   # The disk writes while the processor computes the checksums
   if [ -n "$ed_files" ]; then
-    ed_all "$ed_files" sync -- & ed_jobs="$ed_jobs $!"
-    ed_sums=$(ed_all "$ed_files" sha256sum --) || exit 1
+    ed_exec_all "$ed_files" sync -- & ed_jobs="$ed_jobs $!"
+    ed_sums=$(ed_exec_all "$ed_files" sha256sum --) || exit 1
   fi
   ed_left=$(($# / 3))
   while [ "$ed_left" -gt 0 ]; do

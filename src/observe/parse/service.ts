@@ -17,9 +17,12 @@ export function readUnit(lines: string[]): ObservedUnit {
   }
 }
 
+/** Linux has this unit in /proc on every architecture that etcd runs on. */
+const ticksPerSecond = 100
+
 export function readProcess(lines: string[], environment: string[]): ObservedProcess {
   const values = pairs(lines)
-  const startedS = Number(values['startedAt']) / Number(values['hertz'] ?? 100)
+  const startedS = Number(values['startedAt']) / ticksPerSecond
   return {
     executable: values['exe'] ?? '',
     upS: Number(values['uptime']) - startedS,

@@ -22,19 +22,23 @@ read_unit
 case $active in active | activating | reloading) ;; *) ask_stored; ask_v2_data; exit 0 ;; esac
 [ -x "$etcdctl" ] || { ask_v2_data; exit 0; }
 point_to_member
-# These answers are small. Without garbage collection and further threads, etcdctl needs a quarter less CPU time.
-export GOGC=off GOMAXPROCS=1
-# Connections to the peers; the kernel's list of sockets is read while etcdctl waits.
-[ -z "$1" ] || grep -hoE "[0-9A-F]+:[0-9A-F]{4} [0-9A-F]+:($1) 01" /proc/net/tcp /proc/net/tcp6 2>/dev/null | sed 's/^/connected /' &
-ask() {
+expect_small_answers
+tell() { # name, lines
+  set -f; IFS=$nl
+  # shellcheck disable=SC2086 # One line a word
+  printf "$1 %s\n" $2
+  set +f; unset IFS
+}
+ask() { # name, arguments of etcdctl; sets `code` and `output`
   name=$1; shift
-  { code=0; etcdctl_soon "$@" 2>&1 || code=$?; printf '\nexit %s\n' "$code"; } | sed "s/^/$name /"
+  code=0; output=$(exec_etcdctl_soon "$@" 2>&1) || code=$?
+  tell "$name" "$output${nl}exit $code"
 }
 # If a read through quorum fails, a read without quorum shows whether the member rejects all reads: such an answer arrives at once, while a
 # missing answer or a failed connection takes the whole 2 s of etcdctl_soon.
 ask_read() {
-  code=0; output=$(with_login report etcdctl_soon "$@" 2>&1) || code=$?
-  printf '%s\nexit %s\n' "$output" "$code" | sed 's/^/health /'
+  export LOGIN=report
+  ask health "$@"
   report_login "$output"
   [ "$code" != 0 ] || return 0
   began=$(date +%s%N); with_login never ask serializable "$@" --consistency=s
@@ -44,9 +48,8 @@ ask_read() {
 ask_read get etcd-deploy/any --keys-only &
 # The status of etcd 3.3 has neither this index nor alarms, so the alarms need a request of their own.
 ask_status() {
-  code=0; output=$(etcdctl_soon endpoint status -w json 2>&1) || code=$?
-  printf '%s\nexit %s\n' "$output" "$code" | sed 's/^/status /'
-  case $output in *'"raftAppliedIndex"'*) ;; *'"version"'*) ask alarms alarm list ;; esac
+  ask status endpoint status -w json
+  case $output in *'"raftAppliedIndex"'*) ;; *'"version"'*) (ask alarms alarm list) ;; esac
   # Newer releases tell their status only after a login, which needs a leader. A watch is refused for that reason before any login.
   [ "$code" != 0 ] && wants_user "$output" || return 0
   with_login never timeout -k 1 2 "$etcdctl" watch etcd-deploy/any 2>&1 | sed 's/^/watch /'
@@ -54,4 +57,8 @@ ask_status() {
 ask members member list -w json &
 ask_status &
 [ -z "$v2_wal" ] || ask_v2 &
+# Connections to the peers; the kernel's list of sockets is read while etcdctl waits.
+if [ "$1" ]; then
+  tell connected "$(grep -shoE "[0-9A-F]+:[0-9A-F]{4} [0-9A-F]+:($1) 01" /proc/net/tcp /proc/net/tcp6)"
+fi
 wait

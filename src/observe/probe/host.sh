@@ -3,15 +3,25 @@
 
 section() { printf '#@ %s\n' "$1"; }
 # With a leading dot, a file called "#@ unit" begins no section.
-# shellcheck disable=SC2012 # No name with a line break is looked for
-entries() { [ -e "$1" ] || [ -L "$1" ] || return 0; ls -Aq "$1" 2>/dev/null | sed 's/^/./; 20000q'; }
+entries() {
+  # Anything else in place of the directory must not seem empty.
+  if [ -d "$1" ]; then set -- "$1"/.[!.]* "$1"/..?* "$1"/*; fi
+  left=20000
+  for entry do
+    [ -e "$entry" ] || [ -L "$entry" ] || continue
+    entry=${entry##*/}
+    case $entry in *[[:cntrl:]]*) entry="${entry%%[[:cntrl:]]*}?" ;; esac
+    printf '.%s\n' "$entry"
+    left=$((left - 1)); [ "$left" -gt 0 ] || break
+  done
+}
 service=$1 user=$2 group=$3 admin=$4 data=$5 wal=$6 config=$7
 text=$8 hashed=$9 known=${10} settled=${11} encoded=${12} ports=${13} metrics=${14} bin=${15} record=${16}
 nl='
 ' running='' listening=''
+if [ "$settled" ]; then echo "$settled"; else
 section login; id -u
 . ./recorder.sh
-if [ "$settled" ]; then echo "$settled"; else
 section system
 system=$(uname -s -m); echo "${system%% *}"; echo "${system##* }"
 manager=$nl$(systemctl show -p Version -p Environment 2>/dev/null) || :
@@ -36,7 +46,7 @@ fi
 section sources
 # Routes name the address from which the host connects, which may be a secondary one, or one on the loopback device.
 if command -v ip >/dev/null; then
-  { ip route show; ip -6 route show; } 2>/dev/null | sed -n 's/.* dev \([^ ]*\).* src \([^ ]*\).*/\2 \1/p'
+  { ip route show; exec ip -6 route show; } 2>/dev/null | sed -n 's/.* dev \([^ ]*\).* src \([^ ]*\).*/\2 \1/p'
 fi
 section accounts
 getent passwd "$user" >/dev/null && echo user || :
@@ -51,7 +61,7 @@ case $pid in '' | *[!0-9]*) pid=0 ;; esac
 if [ "$pid" -gt 0 ] && [ -r "/proc/$pid/environ" ]; then
   running=yes
   section process
-  echo "exe=$(readlink "/proc/$pid/exe" || :)"
+  echo "exe=$(readlink "/proc/$pid/exe")"
   # etcd keeps using a deleted database until it stops. While it replaces the file itself, it has both open.
   if grep -q '/snap/db (deleted)$' "/proc/$pid/maps" 2>/dev/null; then
     grep -q '/snap/db$' "/proc/$pid/maps" || echo deleted=yes
@@ -59,7 +69,7 @@ if [ "$pid" -gt 0 ] && [ -r "/proc/$pid/environ" ]; then
   { read -r stat <"/proc/$pid/stat"; } 2>/dev/null || stat=''
   # shellcheck disable=SC2086 # Numbers and a letter
   set -- ${stat##*) }
-  echo "startedAt=${20:-}"; echo "hertz=$(getconf CLK_TCK)"
+  echo "startedAt=${20:-}"
   read -r uptime _ </proc/uptime; echo "uptime=$uptime"
   section environment
   # The address of a proxy may contain a password, so only the name of such a variable leaves the host.
@@ -70,11 +80,12 @@ else
   # Another etcd may use our ports or data, under a unit with another name.
   section others
   # Every process that uses the data has locked its database. This also finds K3s, and an etcd in a container.
-  database=$(stat -c %i "$data/member/snap/db" 2>/dev/null) || :
+  database=''
+  [ ! -e "$data/member/snap/db" ] || database=$(stat -c %i "$data/member/snap/db" 2>/dev/null) || :
   holder=${database:+$(sed -n "s/.* FLOCK .* \([1-9][0-9]*\) [^ ]*:$database .*/\1/p" /proc/locks 2>/dev/null | head -n 1)}
   # Another file system may have a file with the same inode number.
   if [ "$holder" ] && readlink "/proc/$holder/exe" >/dev/null; then grep -qs '/snap/db$' "/proc/$holder/maps" || holder=''
-  else grep -qsaE 'etcd|-listen-client-urls' "/proc/${holder:-0}/comm" "/proc/${holder:-0}/cmdline" || holder=''; fi
+  elif [ "$holder" ]; then grep -qsaE 'etcd|-listen-client-urls' "/proc/$holder/comm" "/proc/$holder/cmdline" || holder=''; fi
   listed=' '
   for comm in ${holder:+"/proc/$holder/comm"} $(grep -lsxE 'etcd([-._]?v?[0-9].*)?' /proc/[0-9]*/comm); do
     other=${comm%/comm}
@@ -94,9 +105,10 @@ else
   done
   # After a change of service.name in the inventory, the previous unit still uses our settings.
   section former-unit
-  # shellcheck disable=SC2046 # systemd's own names of units
-  set -- $(grep -lsxF "EnvironmentFile=$config/etcd.env" /etc/systemd/system/*.service | grep -vxF "/etc/systemd/system/$service.service")
-  [ $# = 0 ] || grep -ls '^# Managed by etcd-deploy for cluster ' "$@" || :
+  # shellcheck disable=SC2013 # systemd's own names of units
+  for file in $(grep -lsxF "EnvironmentFile=$config/etcd.env" /etc/systemd/system/*.service); do
+    [ "${file##*/}" = "$service.service" ] || grep -ls '^# Managed by etcd-deploy for cluster ' "$file" || :
+  done
 fi
 # The first records of the log contain the IDs of the cluster and the member.
 section log
@@ -156,7 +168,10 @@ for path in /bin /mnt /opt /opt/bin /sbin /srv /usr/local /usr/local/bin /usr/lo
   if [ -L "$path" ] && cd -P "$path" 2>/dev/null; then echo "$path $PWD"; fi
 done
 cd /
-section fstab; sed -n 's/^[^#[:space:]][^[:space:]]*[[:space:]]\{1,\}\(\/[^[:space:]]*\).*/\1/p' /etc/fstab 2>/dev/null || :
+section fstab
+[ ! -r /etc/fstab ] || while read -r device path _ || [ "$device" ]; do
+  case "$device $path" in [!#]*' /'*) printf '%s\n' "$path" ;; esac
+done </etc/fstab
 section listening
 # Other programs can use our ports only while our unit is stopped, except for new URLs for metrics. Both reads are slow: these files list
 # all sockets, and ss searches all processes.

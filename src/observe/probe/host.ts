@@ -112,9 +112,12 @@ export function hostProbe(cluster: Cluster, node: Node, before?: ObservedHost): 
  * These facts in the format of the script. For variables, the names are enough: their values were checked at the first
  * reading, and may be secrets.
  */
-function settled({ kernel, machine, systemd, hostNames, added, sudoPath = [] }: ReachedHost): string {
+function settled({ recorder, kernel, machine, systemd, hostNames, added, sudoPath = [] }: ReachedHost): string {
   const given = Object.keys(added.environment).map((name) => `${name}=`)
   return [
+    '#@ login',
+    '0',
+    recorder ?? '',
     '#@ system',
     kernel,
     machine,

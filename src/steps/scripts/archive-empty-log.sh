@@ -13,7 +13,8 @@ case $first in */0000000000000000-0000000000000000.wal) ;; *) first= ;; esac
 for file in "$1"/member/snap/*.snap; do [ ! -e "$file" ] || first=; done
 # A member that has just started may be about to write these entries. It may also have opened an old log, and then it never writes them.
 for _ in 1 2 3 4 5 6 7 8 9 10; do
-  if [ -z "$first" ] || ! lacks_members "$first" || [ $(($(date +%s) - $(stat -c %Y "$first"))) -gt 10 ]; then break; fi
+  [ -z "$first" ] || lacks_members "$first" || first=
+  if [ -z "$first" ] || [ $(($(date +%s) - $(stat -c %Y "$first"))) -gt 10 ]; then break; fi
   sleep 1
 done
 if [ "$first" ] && lacks_members "$first"; then

@@ -2,8 +2,7 @@
 # This is random at each start and for each address (etcd issue 15495). Only another restart helps.
 
 answers() { can_read --consistency=s --command-timeout=1s; }
-fails_over_http() {
-  read_listens
+fails_over_http() { # after point_to_member
   rest=$listens all=,$listens
   while [ "$rest" ]; do
     each=${rest%%,*} rest=${rest#*,}

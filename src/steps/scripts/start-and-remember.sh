@@ -8,7 +8,7 @@ all_started() {
     case $clients in *://*) ;; *) continue ;; esac
     case " $* " in *" $id "*) left=$((left - 1)) ;; esac
   done <<LIST
-$(etcdctl_soon member list 2>/dev/null)
+$(exec_etcdctl_soon member list 2>/dev/null)
 LIST
   [ "$left" -eq 0 ]
 }
