@@ -1,7 +1,7 @@
 import { mkdtemp } from 'node:fs/promises'
 import { join } from 'node:path'
 
-import { labReset, nodes } from '../test/lab/lab.ts'
+import { hostOutput, labReset, nodes } from '../test/lab/lab.ts'
 import { measure, type Cost } from './measure.ts'
 import { figure, median, medians, type Figure } from './median.ts'
 import { eventsIn, freshPhasesOf, lookPhasesOf, rotatePhasesOf, summaryIn, type Phases } from './profile.ts'
@@ -24,6 +24,8 @@ export interface Measured extends Link {
   seconds: Figure
   cpuSeconds: number
   memoryMiB: number
+  /** The processes and threads that the first host has started, with those of the SSH login. */
+  processes?: number
   /** Data sent to and received from each host. Only a relay can count it. */
   sentMiB?: number
   receivedMiB?: number
@@ -80,6 +82,7 @@ interface Sample {
   tool: Tool
   work: Work
   cost: Cost
+  processes: number
   bytes: { sent: number; received: number } | undefined
   stdout: string
 }
@@ -88,8 +91,14 @@ async function sampleOf(tool: Tool, work: Work, site: Site): Promise<Sample | un
   const command = commandFor(tool, work, site)
   if (command === undefined) return undefined
   site.ways.bytes()
+  const [first, before] = [await lastPid(), await lastPid()]
   const { cost, stdout } = await measure(command, site.folder)
-  return { tool, work, cost, bytes: site.ways.bytes(), stdout }
+  const ofReading = before - first
+  return { tool, work, cost, bytes: site.ways.bytes(), stdout, processes: (await lastPid()) - before - ofReading }
+}
+
+async function lastPid(): Promise<number> {
+  return Number(await hostOutput('node1', 'cat /proc/sys/kernel/ns_last_pid'))
 }
 
 function measured(same: readonly Sample[], { tool, work, bytes, stdout }: Sample, hosts: number) {
@@ -103,6 +112,7 @@ function measured(same: readonly Sample[], { tool, work, bytes, stdout }: Sample
     seconds: figure(same.map(({ cost }) => cost.seconds)),
     cpuSeconds: median(same.map(({ cost }) => cost.cpuSeconds)),
     memoryMiB: median(same.map(({ cost }) => cost.memoryMiB)),
+    processes: median(same.map(({ processes }) => processes)),
     ...(bytes && { sentMiB: mib(bytes.sent), receivedMiB: mib(bytes.received) }),
     ...(summary && { commands: Math.max(...Object.values(summary.commands)) }),
     ...(phasesOf && { phases: medians(same.map((each) => phasesOf(eventsIn(each.stdout), each.cost.seconds))) }),

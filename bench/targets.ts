@@ -24,6 +24,7 @@ export interface Results {
 export function verdicts({ measured, many, versionSeconds }: Results): Verdict[] {
   return [
     ...targets.flatMap((target) => ratio(measured, target)),
+    ...measured.flatMap(processVerdict),
     ...(versionSeconds === undefined
       ? []
       : [verdict('--version', versionSeconds * 1000, { limit: 100, unit: 'ms', why: whys.version })]),
@@ -39,6 +40,8 @@ export function verdicts({ measured, many, versionSeconds }: Results): Verdict[]
 }
 
 interface Target extends Link {
+  /** Three by default. */
+  hosts?: number
   work: Work
   /** The time is compared with the fastest of these. */
   against: readonly { tool: Tool; work: Work }[]
@@ -51,6 +54,7 @@ const shells = (['shell', 'shell packed'] as const).map((tool) => ({ tool, work:
 const targets: readonly Target[] = [
   { work: 'fresh', rttMs: 0, uplinkMbit: 1000, against: shells, called: 'shell', limit: 1.15 },
   { work: 'fresh', rttMs: 100, against: shells, called: 'shell', limit: 1 },
+  { work: 'fresh', hosts: 5, rttMs: 0, against: shells, called: 'shell on five hosts', limit: 1.3 },
   ...[0, 100].flatMap((rttMs): Target[] => [
     {
       work: 'noop',
@@ -67,7 +71,8 @@ const targets: readonly Target[] = [
 
 function ratio(measured: readonly Measured[], { work, against, called, limit, ...link }: Target): Verdict[] {
   const same = measured.filter(
-    ({ hosts, rttMs, uplinkMbit }) => hosts === 3 && rttMs === link.rttMs && uplinkMbit === link.uplinkMbit,
+    ({ hosts, rttMs, uplinkMbit }) =>
+      hosts === (link.hosts ?? 3) && rttMs === link.rttMs && uplinkMbit === link.uplinkMbit,
   )
   const secondsOf = (by: { tool: Tool; work: Work }): number[] =>
     same.flatMap((each) => (each.tool === by.tool && each.work === by.work ? [each.seconds.median] : []))
@@ -76,6 +81,15 @@ function ratio(measured: readonly Measured[], { work, against, called, limit, ..
   if (ours === undefined || theirs.length === 0) return []
   const what = `${work}, ${linkText(link)}, against ${called}`
   return [verdict(what, ours / Math.min(...theirs), { limit, unit: '×', why: whys[work] })]
+}
+
+const mostProcesses: Partial<Record<Work, number>> = { fresh: 280, noop: 50 }
+
+function processVerdict(measured: Measured): Verdict[] {
+  const { tool, work, rttMs, processes } = measured
+  const limit = tool === 'etcd-deploy' && rttMs === 0 && isPlain(measured) ? mostProcesses[work] : undefined
+  if (limit === undefined || processes === undefined) return []
+  return [verdict(`${work}, on one host`, processes, { limit, unit: 'processes', why: whys.processes })]
 }
 
 /** True for three hosts without a limited uplink. */
@@ -104,5 +118,7 @@ const whys = {
   many: `**Many clusters**: the answers of each host are parsed and compared, and the certificates of its member are read with a TLS
   handshake with each of its ports. \`node --cpu-prof\` shows no single large part: SSH packets take about a quarter of the time, and TLS
   handshakes, certificates, the desired state, the metrics and garbage collection less than a tenth each.`,
+  processes: `**Processes**: without changes, the login takes 8, three requests with etcdctl 15, and the check of the peer ports 9. Most others read
+  one fact each. For a new cluster, each host is read three times, and each group of files is received, verified, synced and renamed.`,
   version: '**The start**: Node.js starts, and loads the code that parses the command line.',
 }
