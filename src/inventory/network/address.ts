@@ -1,4 +1,4 @@
-import { isIP, isIPv4, isIPv6 } from 'node:net'
+import { isIP, isIPv4 } from 'node:net'
 
 import { canonicalIp } from '#pki/sans.ts'
 
@@ -53,7 +53,7 @@ function scopeProblem(address: string): string | undefined {
   const canonical = canonicalIp(address) ?? address
   if (/^fe[89ab]/.test(canonical))
     return `${address} is link-local: it can be a different host on each network interface`
-  if (isIPv6(address) && isIPv4(canonical)) return `${address} is an IPv4-mapped IPv6 address: write ${canonical}`
+  if (!isIPv4(address) && isIPv4(canonical)) return `${address} is an IPv4-mapped IPv6 address: write ${canonical}`
   return undefined
 }
 

@@ -37,6 +37,7 @@ ask() { # name, arguments of etcdctl; sets `code` and `output`
 # If a read through quorum fails, a read without quorum shows whether the member rejects all reads: such an answer arrives at once, while a
 # missing answer or a failed connection takes the whole 2 s of etcdctl_soon.
 ask_read() {
+  # shellcheck disable=SC2031 # This function has a subshell of its own
   export LOGIN=report
   ask health "$@"
   report_login "$output"

@@ -73,7 +73,7 @@ test('scripts rename and sync only with the functions of durable.sh', () => {
     // These move complete files within one file system, or within a directory that is renamed afterwards.
     /(install-and-prove|previous-tool|restore-data)\.sh$/,
     // This snapshot stays only until it is downloaded.
-    /snapshot\/save\.sh$/,
+    /snapshots\/save\.sh$/,
     // The user's command may have written to any file system.
     /write-mark\.sh$/,
   ]

@@ -140,6 +140,12 @@ describe.skipIf(process.platform !== 'linux').each(interpreters)('a host read by
     expect((await look(interpreter, local())).dataEntries).toEqual(['#@ unit', 'member'])
   })
 
+  test('lists hidden files and broken links, and keeps each name on one line', async () => {
+    for (const name of ['.a', '..b', 'c\n#@ unit']) writeFileSync(join(folder, 'data', name), '')
+    symlinkSync('missing', join(folder, 'data', 'link'))
+    expect((await look(interpreter, local())).dataEntries).toEqual(['.a', '..b', 'c?', 'link', 'member'])
+  })
+
   test('has the sockets and the open data of another etcd', async () => {
     const server = createServer().listen(0, '127.0.0.1')
     onTestFinished(() => void server.close())
