@@ -1,12 +1,12 @@
 import { mkdtemp } from 'node:fs/promises'
 import { join } from 'node:path'
 
+import { useFeatures } from '#base/feature-list.ts'
 import { allFeatures } from '#features/all.ts'
 import type { FilePut, Host, Script } from '#host/host.ts'
 import { loadInventory } from '#inventory/load.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { etcdProbe, hostProbe } from '#observe/probe/host.ts'
-import { useFeatures } from '#session/feature.ts'
 import { labReset, nodes } from '../test/lab/lab.ts'
 import { logIn } from './log-in.ts'
 import { measure } from './measure.ts'

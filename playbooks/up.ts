@@ -5,15 +5,18 @@ import {
   certificates,
   configuration,
   definePlaybook,
+  deliveries,
   directories,
   etcdctl,
   discardRollbackFiles,
   rememberFormed,
+  reportCluster,
   resetRootPassword,
   restoreData,
   rollingRestart,
   stage,
   start,
+  usersAndRoles,
 } from 'etcd-deploy'
 
 /** Creates the cluster, or changes it until it matches the inventory. */
@@ -37,3 +40,6 @@ export default definePlaybook({
     ]),
   ],
 })
+
+/** `up` and `plan` continue with these, in this order. `etcd-deploy run` uses only the default export of a file. */
+export const followUps = [usersAndRoles, reportCluster, deliveries]

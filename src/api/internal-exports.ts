@@ -26,6 +26,9 @@ export { startBeforeRestart } from '#steps/start.ts'
 export { removeBackupTimer } from '#features/backups/job/steps.ts'
 export { stopAll, stopInTurn } from '#steps/stop.ts'
 export { removeFiles, archiveData, disableMember } from '#features/cluster/down/steps.ts'
+export { usersAndRoles } from '#features/auth/follow-up.ts'
+export { reportCluster } from '#features/cluster/report.ts'
+export { deliveries } from '#features/delivery/if-needed.ts'
 
 // With these files, the published `ReachedHost` has the fields of their probes.
 export type { ObservedRecovery } from '#features/addresses/probe.ts'

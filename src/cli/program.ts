@@ -1,9 +1,9 @@
 import { Command } from '@commander-js/extra-typings'
 
+import { useFeatures } from '#base/feature-list.ts'
 import { suggestFor } from '#base/suggest.ts'
 import { allFeatures } from '#features/all.ts'
 import { examples } from '#session/command-options.ts'
-import { useFeatures } from '#session/feature.ts'
 import { addCompletion } from './completion-program.ts'
 import { showInGroups } from './overview.ts'
 import { acceptReleasedSpellings } from './released-spellings.ts'

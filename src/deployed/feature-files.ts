@@ -1,3 +1,4 @@
+import { featuresAs } from '#base/feature-list.ts'
 import type { Cluster, HostCluster, Node, SecretSource } from '#inventory/model.ts'
 
 /** The files that a feature puts on member hosts. Both the probe and the desired state come from `list`. */
@@ -37,16 +38,13 @@ interface Link {
   path: string
 }
 
-let used: readonly FeatureFiles[] | undefined
-
-/** `useFeatures` calls this, as the probes are below the session. */
-export function useFeatureFiles(all: readonly FeatureFiles[]): void {
-  used = all
+export interface DeclaresFiles {
+  /** The files that the hosts of members get. */
+  files?: FeatureFiles
 }
 
 export function featureFiles(): readonly FeatureFiles[] {
-  if (used === undefined) throw new Error('useFeatures was not called')
-  return used
+  return featuresAs<DeclaresFiles>().flatMap(({ files }) => files ?? [])
 }
 
 export function pathsOf(files: readonly FeatureFile[], ...kinds: FeatureFile['kind'][]): string[] {

@@ -7,8 +7,9 @@ import { decodeText, encodeLike } from '#base/text-file.ts'
 import { unifiedDiff } from '#desired/unified-diff.ts'
 import { pathText } from '#inventory/mistakes/describe.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { editInventory, shown, type Edited, type InventoryEdit } from '#inventory/source/edit.ts'
-import { replacedLines, type ReplacedLines } from '#inventory/source/replaced-lines.ts'
+import { editInventory, shown, type InventoryEdit } from '#inventory/source/edit.ts'
+import type { FileEdit } from '#inventory/source/file-edit.ts'
+import { replacedLines } from '#inventory/source/replaced-lines.ts'
 import { stillNamed } from '#inventory/still-named.ts'
 import { tryInventory } from '#inventory/trial.ts'
 import { notConfirmed } from '#session/confirm.ts'
@@ -21,22 +22,6 @@ export type InventoryOutcome = FileOutcome | { kind: 'nothing' }
 
 /** What an edit of the inventory needs of the session. */
 export type Editing = Pick<Session, 'cluster' | 'emit' | 'ask' | 'sharing'>
-
-export interface FileEdit {
-  edit(source: string): Edited
-  /** Describes the edit, if the user must make it. */
-  toMake: readonly string[]
-  /** Values that the edit replaces, and that should not remain elsewhere in the file. */
-  outdated: readonly string[]
-  /** Checks the cluster that the edited file describes. */
-  leadsTo(cluster: Cluster): boolean
-  /** The user has agreed to the edit already, so it is only shown. */
-  isConfirmed?: boolean
-  /** The edit inserts stored lines, which may be code. Checking it imports the file, so the user must agree first. */
-  insertsCode?: boolean
-  /** Called after the user has agreed, before the file is written. */
-  beforeWriting?(replaced: ReplacedLines): Promise<void>
-}
 
 export async function editInventoryFile(
   session: Editing,

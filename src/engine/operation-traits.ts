@@ -1,3 +1,5 @@
+import { featuresAs } from '#base/feature-list.ts'
+
 /** What other commands must know about an unfinished operation, without its code. */
 export interface OperationTraits {
   /** It restores data into a new cluster. Only its own command can leave out a dead host, with `--gone`. */
@@ -18,22 +20,21 @@ export interface OperationTraits {
   insteadOfAbort?: () => string
 }
 
-let declared: ReadonlyMap<string, OperationTraits> | undefined
-
-export function declareOperations(all: ReadonlyMap<string, OperationTraits>): void {
-  declared = all
+export interface DeclaresOperations<Kind> {
+  /** The operations that the commands of a feature record, by the name in their records. */
+  operations?: Readonly<Record<string, Kind>>
 }
 
-/** An operation that this version does not know has none. */
+/** Returns no traits for an operation that this version does not know. */
 export function traitsOf({ name }: { name: string }): OperationTraits {
-  return operations().get(name) ?? {}
+  return declaredOperations().get(name) ?? {}
 }
 
 export function suspendableOperations(): string[] {
-  return [...operations()].flatMap(([name, { isSuspendable }]) => (isSuspendable === true ? [name] : []))
+  return [...declaredOperations()].flatMap(([name, { isSuspendable }]) => (isSuspendable === true ? [name] : []))
 }
 
-function operations(): ReadonlyMap<string, OperationTraits> {
-  if (declared === undefined) throw new Error('declareOperations was not called')
-  return declared
+/** `Kind` is the part of `OperationKind` that the caller needs. */
+export function declaredOperations<Kind = OperationTraits>(): ReadonlyMap<string, Kind> {
+  return new Map(featuresAs<DeclaresOperations<Kind>>().flatMap(({ operations = {} }) => Object.entries(operations)))
 }

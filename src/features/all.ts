@@ -7,6 +7,7 @@ import { certificates } from './certificates/feature.ts'
 import { check } from './check/feature.ts'
 import { clients } from './clients/feature.ts'
 import { cluster } from './cluster/feature.ts'
+import { delivery } from './delivery/feature.ts'
 import { diagnose } from './diagnose/feature.ts'
 import { exec } from './exec/feature.ts'
 import { history } from './history/feature.ts'
@@ -30,6 +31,7 @@ export const allFeatures: readonly Feature[] = [
   addresses,
   certificates,
   auth,
+  delivery,
   clients,
   backups,
   journal,

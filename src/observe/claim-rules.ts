@@ -1,6 +1,7 @@
 import type { ZodType } from 'zod'
 
 import type { Suggestion } from '#base/suggest.ts'
+import { declaredOperations } from '#engine/operation-traits.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { Values } from './parse/values.ts'
@@ -27,14 +28,12 @@ export function claimRules<Args extends OperationRecord['args']>(
   return { args, command }
 }
 
-let declared: ReadonlyMap<string, { claim: ClaimRules }> | undefined
-
-export function declareClaims(all: ReadonlyMap<string, { claim: ClaimRules }>): void {
-  declared = all
+export interface DeclaresClaim {
+  /** The arguments that the record of a host may have, and the command that repeats them. */
+  claim: ClaimRules
 }
 
 /** Returns undefined for an operation that this version does not know. */
 export function claimRulesOf(name: string): ClaimRules | undefined {
-  if (declared === undefined) throw new Error('declareClaims was not called')
-  return declared.get(name)?.claim
+  return declaredOperations<DeclaresClaim>().get(name)?.claim
 }

@@ -1,7 +1,7 @@
 import type { ExitCode } from '#base/errors.ts'
-import type { FileEdit } from '#editing/edit.ts'
 import type { Emit } from '#engine/events.ts'
 import type { Cluster } from '#inventory/model.ts'
+import type { FileEdit } from '#inventory/source/file-edit.ts'
 import { features } from './feature.ts'
 import type { ChangeOptions } from './options.ts'
 import type { Session } from './session.ts'

@@ -25,7 +25,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   cli:        { imports: ['features/all.ts', 'session', 'ui', 'inventory/load.ts'], types: ['features'], packages: [commander] },
   features:   { imports: ['../playbooks', 'editing', ...upToSession], types: [host, state], packages: [commander, 'age-encryption', 'bcryptjs', 'p-limit', 'tar-stream', 'yaml', 'yauzl', 'zod', 'zxcvbn'] },
   editing:    { imports: upToSession, types: [host] },
-  session:    { imports: [state, ...upToSession], types: [host, 'editing/edit.ts'], packages: [commander, 'p-limit', 'zod'] },
+  session:    { imports: [state, ...upToSession], types: [host], packages: [commander, 'p-limit', 'zod'] },
   login:      { imports: upToUi, types: [host, session], packages: ['zod'] },
   snapshots:  { imports: [...upToUi, 'found', 'transfer'], types: [host], packages: ['zod'] },
   found:      { imports: upToDesired, types: [host], packages: ['yaml', 'zod'] },

@@ -3,6 +3,6 @@ import { addAuth } from './cli.ts'
 
 export const auth: Feature = {
   commands: [addAuth],
-  insideEtcd: async (cluster) => cluster.auth && (await import('./up.ts')).usersInUp(cluster.auth),
+  additions: async (facts) => facts.cluster.auth && (await import('./up.ts')).prepareMembers(facts),
   status: async () => [(await import('./status/section.ts')).authSection],
 }

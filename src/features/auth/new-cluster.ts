@@ -1,6 +1,6 @@
+import type { Preparing } from '#desired/additions.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
-import type { Preparing } from '#session/inside-etcd.ts'
 import { storedState } from './stored.ts'
 
 /** Records a bootstrap before any member starts, so that an interrupted `up` still enables authentication later. */

@@ -1,13 +1,14 @@
 import { combineErrors, DeployError, exitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
+import type { Additions, Preparing } from '#desired/additions.ts'
 import type { Wave } from '#engine/plan.ts'
 import { root } from '#inventory/auth-names.ts'
 import type { Auth } from '#inventory/model.ts'
 import { askForOldPassword, oldRootRefusal } from '#login/old-password.ts'
 import type { ObservedState } from '#observe/state.ts'
-import type { InsideEtcd } from '#session/inside-etcd.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
+import type { FollowUp } from '#session/stages/follow-up.ts'
 import { clusterToken, forgetNewCluster, isNewCluster, noteNewCluster } from './new-cluster.ts'
 import { declaredClients, warnOfLockedOut } from './switch/locked-out.ts'
 import { tokenAdditions } from './tokens/token-key.ts'
@@ -19,13 +20,15 @@ import { turnOn, type Difference } from './users/differences.ts'
 import { isTyped } from './users/passwords.ts'
 import { memberForAuth, readAuthOn } from './users/read.ts'
 
+/** Returns the key and the settings for tokens. Every command needs them for the desired state of a member. */
+export async function prepareMembers(facts: Preparing): Promise<Additions | undefined> {
+  await noteNewCluster(facts)
+  return tokenAdditions(facts)
+}
+
 /** The part of `plan` and `up` that is about users and roles. */
-export function usersInUp(auth: Auth): InsideEtcd {
+export function usersInUp(auth: Auth): FollowUp {
   return {
-    async prepare(facts) {
-      await noteNewCluster(facts)
-      return tokenAdditions(facts)
-    },
     // A cluster that exists may need a repair, which no missing password must prevent.
     async check(session) {
       const store = await session.state.openPki()
@@ -35,7 +38,7 @@ export function usersInUp(auth: Auth): InsideEtcd {
       const refusal = await oldRootRefusal(session)
       if (refusal !== undefined) await askForOldPassword(session, root, refusal)
     },
-    plan: (session, _, observed) => plan(auth, session, observed),
+    plan: (session, _, { observed }) => plan(auth, session, observed),
     apply: (session, options, observed) => apply(auth, session, options, observed),
   }
 }

@@ -2,3 +2,4 @@
 export { backUpAfterRestore, type RestoredBy } from './after-restore.ts'
 export type { BackupsStatus } from './status/ages.ts'
 export { hashDatabase, testBeforeRestore, testRestore, type Tested } from './stored/test-restore.ts'
+export { checkBackupSpace } from './stored/backup-space.ts'

@@ -7,6 +7,5 @@ export const backups: Feature = {
   commands: [addBackup, addSnapshot],
   files: jobFiles,
   insteadOfSnapshot: async (...given) => (await import('./before-change.ts')).backUpBeforeChange(...given),
-  advice: async (session) => (await import('./stored/backup-space.ts')).checkBackupSpace(session),
   status: async () => [(await import('./status/section.ts')).backupsSection],
 }

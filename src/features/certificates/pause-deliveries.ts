@@ -1,15 +1,15 @@
 import { refusedError, usageError } from '#base/errors.ts'
 import { storedSuggestion, suggest } from '#base/suggest.ts'
+import { deliver, excusedMachines, type DeliveryOptions } from '#features/delivery/api.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { afterRun, excusedMachines, type AfterRunOptions } from '#session/after-run.ts'
 import type { Session } from '#session/session.ts'
 
 /** A failed delivery keeps the operation paused, as the next stage locks out every client that lacks its files. */
 export class PauseDeliveries {
-  readonly #options: AfterRunOptions
+  readonly #options: DeliveryOptions
   #holding: readonly string[] = []
 
-  constructor(cluster: Cluster, options: AfterRunOptions) {
+  constructor(cluster: Cluster, options: DeliveryOptions) {
     const known = [...new Set(cluster.deliveries?.map(({ machine }) => machine.name))]
     const unknown = excusedMachines(options).find((name) => !known.includes(name))
     if (unknown !== undefined)
@@ -22,7 +22,7 @@ export class PauseDeliveries {
 
   /** Delivers before `--continue` or `--no-pause` passes a pause. */
   async mayPass(session: Session): Promise<boolean> {
-    const { failed } = await afterRun(session, this.#options, 'nothing')
+    const { failed } = await deliver(session, this.#options, 'nothing')
     this.#holding = failed.filter((name) => !excusedMachines(this.#options).includes(name))
     return !this.isHeld
   }

@@ -2,9 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { combineErrors, exitCode, type ExitCode } from '#base/errors.ts'
 import { task } from '#engine/task.ts'
+import { checkBackupSpace } from '#features/backups/api.ts'
 import { observeMembers } from '#found/observe-members.ts'
 import { readHardware } from '#observe/disk/hardware.ts'
-import { adviceOfFeatures } from '#session/feature.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { unreachableHosts } from '#session/stages/hosts-provider.ts'
@@ -58,5 +58,5 @@ async function measure(connected: Session, { load: size }: CheckOptions): Promis
           measureDisks(session, observed, () => sleep(measuredS * 1000, null, { signal })),
         )
       : await withLoad(session, observed, size, (run) => measureDisks(session, observed, run, { writes: true }))
-  return { cluster, observed, hosts, disks, load, advice: await adviceOfFeatures(session) }
+  return { cluster, observed, hosts, disks, load, advice: await checkBackupSpace(session) }
 }

@@ -1,3 +1,2 @@
 /** What other features may import from this one. */
 export type { ClientCertificateStatus } from './status/client-certificates.ts'
-export type { DeliveryStatus } from './status/deliveries.ts'

@@ -1,11 +1,9 @@
 import { exitCode, type ExitCode } from '#base/errors.ts'
 import type { Wave } from '#engine/plan.ts'
 import { refuse } from '#engine/refuse.ts'
+import { checkBackupSpace } from '#features/backups/api.ts'
 import { reachedHosts } from '#observe/state.ts'
 import { memberRemarks } from '#preflight/remarks.ts'
-import { planAfterRun } from '#session/after-run.ts'
-import { adviceOfFeatures } from '#session/feature.ts'
-import { insideEtcd } from '#session/inside-etcd.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { withSession } from '#session/session.ts'
 import { openProvider } from '#session/stages/etcd-provider.ts'
@@ -15,11 +13,11 @@ import { answerPlan, planWaves } from './plan-waves.ts'
 export function plan(options: ChangeOptions & { detailedExitcode?: true }): Promise<ExitCode> {
   return withSession({ command: 'plan' }, options, async (session) => {
     const provider = await openProvider(session)
-    const { default: playbook } = await import('../../../playbooks/up.ts')
+    const { default: playbook, followUps } = await import('../../../playbooks/up.ts')
     const { observed, waves } = await planWaves(session, provider, playbook.stages)
     const after = waves.flat().reduce((state, change) => change.predict(state), observed)
     refuse(session, memberRemarks(session.cluster, observed, after))
-    refuse(session, await adviceOfFeatures(session))
+    refuse(session, await checkBackupSpace(session))
     const isUnsure = !provider.hasBinaries() && reachedHosts(observed).some(([, on]) => on.process !== undefined)
     const notChecked = isUnsure
       ? [
@@ -28,8 +26,8 @@ export function plan(options: ChangeOptions & { detailedExitcode?: true }): Prom
       : []
     const inPki = await provider.toBeMade(observed)
     const all: Wave<unknown>[] = [...waves]
-    for (const part of await insideEtcd(session)) all.push(...(await part.plan(session, options, observed)))
-    all.push(...(await planAfterRun(session, options, provider.dueClients(observed))))
+    const facts = { observed, reissued: provider.dueClients(observed) }
+    for (const followUp of followUps) all.push(...((await followUp.plan?.(session, options, facts)) ?? []))
     await answerPlan(
       session,
       options,

@@ -2,11 +2,11 @@ import { DeployError, DeployErrors, exitCode, refusedError, warningOf, type Exit
 import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import { renewDue } from '#features/certificates/api.ts'
+import { deliver } from '#features/delivery/api.ts'
 import { defragmentUnused } from '#features/space/api.ts'
 import { currentStatus, type ClusterStatus } from '#features/status/api.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { PkiStore } from '#pki/store.ts'
-import { afterRun } from '#session/after-run.ts'
 import { appliedCluster, describeSame } from '#session/applied.ts'
 import { liveRun } from '#session/live-run.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
@@ -135,7 +135,7 @@ async function doWork(given: Session, options: MaintainOptions, renewed: Cluster
   const renewing = { ...session, cluster: renewed }
   const again = suggest`maintain`
   if (due.renew.length > 0) await attempt(renewDue(renewing, options))
-  else if (due.deliver.length > 0) await attempt(afterRun(renewing, options, 'failures', again))
+  else if (due.deliver.length > 0) await attempt(deliver(renewing, options, 'failures', again))
   if (due.defragment.length > 0) await attempt(defragmentUnused(session, due.defragment))
   return failures
 }

@@ -1,6 +1,7 @@
 import type { File, ObjectExpression } from '@babel/types'
 
 import { pathText } from '../mistakes/describe.ts'
+import type { Edited } from './file-edit.ts'
 import { valueOf, whereWritten, type Key, type Literal, type Written } from './find-value.ts'
 import { insertInto, put, quoteOf, spelled, type Entries, type Splice, type Value } from './insert.ts'
 import { span, syntaxOf, usesOf } from './syntax.ts'
@@ -13,8 +14,7 @@ export interface InventoryEdit {
   to: Value
 }
 
-/** `computed`: the value is not a literal in this file, so it cannot be edited. */
-export type Edited = { kind: 'edited'; text: string } | { kind: 'computed'; why: string }
+export type { Edited }
 
 /** Replaces and inserts literals in the source of an inventory. Every other byte stays the same. */
 export function editInventory(source: string, edits: readonly InventoryEdit[]): Edited {

@@ -10,13 +10,13 @@ import {
   preparePeerIsolation,
   provePeerIsolation,
 } from '#features/certificates/api.ts'
+import { deliver, refuseUndeliverable, type DeliveryOptions } from '#features/delivery/api.ts'
 import { root } from '#inventory/auth-names.ts'
 import type { Auth } from '#inventory/model.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reached } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
-import { afterRun, checkAfterRun, type AfterRunOptions } from '#session/after-run.ts'
 import { confirmRestarts, notConfirmed } from '#session/confirm.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
@@ -32,7 +32,7 @@ import { isTyped, type Password, type Passwords } from '../users/passwords.ts'
 import { needMemberForAuth, readAuthOn } from '../users/read.ts'
 import { clientsOf, undeclaredUsers, warnOfLockedOut } from './locked-out.ts'
 
-type EnableOptions = ChangeOptions & AfterRunOptions
+type EnableOptions = ChangeOptions & DeliveryOptions
 
 /**
  * Prepares the members and the users, and turns authentication on last, in one request. Each part is computed from the
@@ -51,7 +51,7 @@ export function authEnable(options: EnableOptions): Promise<ExitCode> {
     const peerProblems = checkPeerIsolation(cluster, store)
     refuse(session, peerProblems)
     refuseOtherAdmin(session, store)
-    await checkAfterRun(session, options)
+    await refuseUndeliverable(session, options)
 
     const needsKey = managesTokens(cluster) && keyOf(cluster, store, token, observed) === undefined
     const restarts = needsKey || isPeerIsolationDue(cluster, store) || (await hasRestartsLeft(members))
@@ -62,7 +62,7 @@ export function authEnable(options: EnableOptions): Promise<ExitCode> {
     await preparePeerIsolation(session, options)
     const after = await restartWithKey(members, options, needsKey ? 'new key' : 'same key')
     // A client must have its certificate without a common name before the gateway asks for a login.
-    await afterRun(session, options, 'all', suggest`auth enable`)
+    await deliver(session, options, 'all', suggest`auth enable`)
     const passwords = found.isOn ? toBeTried(auth, comparison.passwords) : comparison.passwords
     const allowed = differencesOf(auth, found, passwords).filter(({ kind }) => kind !== 'deletion')
     const wishes = { auth, passwords, allowed, turnsOn: true, observed: after }

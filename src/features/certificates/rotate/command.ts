@@ -1,12 +1,12 @@
 import { usageError, type ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
+import type { DeliveryOptions } from '#features/delivery/api.ts'
 import type { LeafKind } from '#pki/leaf.ts'
-import type { AfterRunOptions } from '#session/after-run.ts'
 import type { OperationOptions } from '#session/operation/run.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { rotationName } from './operation-name.ts'
 
-export interface RotateOptions extends OperationOptions, AfterRunOptions {
+export interface RotateOptions extends OperationOptions, DeliveryOptions {
   only?: LeafKind[]
   /** Only certificates that expire within so many days. */
   ifExpiring?: number

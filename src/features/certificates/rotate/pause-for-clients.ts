@@ -1,6 +1,6 @@
 import { usableClients } from '#desired/revoked-clients.ts'
+import { deliver } from '#features/delivery/api.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { afterRun } from '#session/after-run.ts'
 import type { CommonOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
 
@@ -19,7 +19,7 @@ export async function deliverAtPause(
   const { cluster, emit } = session
   const store = cluster.deliveries && (await session.state.openPki())
   if (store === undefined) return false
-  const { isComplete: isDelivered } = await afterRun(session, options, 'nothing')
+  const { isComplete: isDelivered } = await deliver(session, options, 'nothing')
   const dropped = aborting ? store.next : from
   const isForeign = store.authorities.some(
     ({ generation, imported, isSigner, kinds }) =>

@@ -3,6 +3,7 @@ import { suggest } from '#base/suggest.ts'
 import type { Renewal } from '#desired/renewal.ts'
 import type { EtcdStage, EtcdStep } from '#desired/state.ts'
 import { AnotherRun } from '#engine/locks.ts'
+import { deliver, refuseUndeliverable } from '#features/delivery/api.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { hostsOf } from '#observe/new-nodes.ts'
@@ -11,7 +12,6 @@ import { keepHandedOut } from '#pki/certificate-at-client.ts'
 import { daysLeft } from '#pki/reissue.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { recordedOperation } from '#preflight/unfinished.ts'
-import { afterRun, checkAfterRun } from '#session/after-run.ts'
 import { isUnfinished, liveRun } from '#session/live-run.ts'
 import { certificatesBeside } from '#session/operation/beside.ts'
 import type { CommonOptions } from '#session/options.ts'
@@ -145,7 +145,7 @@ async function finish(
     (name) => !reached(observed, name) && session.on?.has(name) !== false,
   )
   // The error about members that were not rotated is the more important one.
-  if (renewsClients(options)) await afterRun(session, options, absent.length > 0 ? 'nothing' : 'all', again)
+  if (renewsClients(options)) await deliver(session, options, absent.length > 0 ? 'nothing' : 'all', again)
   if (absent.length === 0) return
   throw new DeployError({
     message: `not rotated, as they could not be reached: ${absent.join(', ')}`,
@@ -156,7 +156,7 @@ async function finish(
 /** Members that are not healthy may need their new certificates, so then no client machine may refuse the run. */
 async function refuseDeliveriesEarly(session: Session, options: RotateOptions): Promise<void> {
   if (session.cluster.deliveries === undefined || !renewsClients(options)) return
-  if (areAllHealthy(session.cluster, await observeHosts(session))) await checkAfterRun(session, options)
+  if (areAllHealthy(session.cluster, await observeHosts(session))) await refuseUndeliverable(session, options)
 }
 
 /** Clients without `deliver` still have their previous certificates, whose expiry `status` must still report. */

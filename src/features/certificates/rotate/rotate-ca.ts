@@ -6,6 +6,7 @@ import { hostsClockMs, issueTimes, refuseWrongClock } from '#desired/issue-times
 import type { OperationRecord } from '#engine/operation.ts'
 import { refusal, type Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
+import { deliver, refuseUndeliverable } from '#features/delivery/api.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { voters } from '#observe/members.ts'
@@ -14,7 +15,6 @@ import type { NextCa } from '#pki/next-ca.ts'
 import { differsFromSigner } from '#pki/signer/differs.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { waysOut } from '#preflight/unfinished.ts'
-import { afterRun, checkAfterRun } from '#session/after-run.ts'
 import { confirmRestarts } from '#session/confirm.ts'
 import { unreachable } from '#session/connect.ts'
 import { confirmedIf, type Verdict } from '#session/operation/claims.ts'
@@ -80,7 +80,7 @@ async function decide(
     await refuseMismatch(session, observed)
     emit({ type: 'note', message: nothing })
     // A run may have been interrupted between the end of the rotation and its last delivery.
-    await afterRun(session, options, 'all')
+    await deliver(session, options, 'all')
     return undefined
   }
   const aborting = options.abort === true || own?.args['direction'] === 'back'
@@ -105,7 +105,7 @@ async function decide(
       if (own === undefined && !aborting) refuseWrongClock(observed, cluster.tls.leafDays)
       if (!aborting) refuseUnfit(session, store, observed, options)
       await session.state.provePassphrase(store)
-      if (own === undefined && !expired && areAllHealthy(cluster, observed)) await checkAfterRun(session, options)
+      if (own === undefined && !expired && areAllHealthy(cluster, observed)) await refuseUndeliverable(session, options)
       if (aborting) return checkWayBack(store, from, options, expiry)
       // After its last stage has begun, a rotation needs no certificate.
       if (caTargetOf(store, from) === 'trust the new') return []
@@ -152,7 +152,7 @@ async function decide(
       if (pausedAt === undefined) {
         await renewHandedOut(session, after, now)
         emit({ type: 'note', message: doneText(after) })
-        await afterRun(session, options, 'all')
+        await deliver(session, options, 'all')
         return
       }
       const abort = suggest`rotate-certs --ca --abort`

@@ -2,12 +2,12 @@ import type { ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { editInventoryFile } from '#editing/edit.ts'
 import type { OperationRecord } from '#engine/operation.ts'
+import { deliver, refuseUndeliverable, type DeliveryOptions } from '#features/delivery/api.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { memberList } from '#observe/members.ts'
 import { hostsOf } from '#observe/new-nodes.ts'
 import { sharedCaProblems } from '#preflight/certificates/signer.ts'
-import { afterRun, checkAfterRun, type AfterRunOptions } from '#session/after-run.ts'
 import { confirmRestarts } from '#session/confirm.ts'
 import { confirmedIf } from '#session/operation/claims.ts'
 import { beginOperation } from '#session/operation/record.ts'
@@ -20,7 +20,7 @@ import { PauseDeliveries } from '../pause-deliveries.ts'
 import { proveCertificates } from '../verify.ts'
 import { isHttps, enablingTls } from './tls-stages.ts'
 
-export interface TlsEnableOptions extends OperationOptions, AfterRunOptions {
+export interface TlsEnableOptions extends OperationOptions, DeliveryOptions {
   mode?: 'mutual' | 'server'
 }
 
@@ -70,7 +70,7 @@ async function decide(
     check: async () => {
       if (own === undefined) await session.state.provePassphrase(await session.state.openPkiToSign())
       await refuseEarly({ ...session, cluster }, observed, { recorded: own, operation: operationName, ...enablingTls })
-      if (own === undefined) await checkAfterRun({ ...session, cluster }, options)
+      if (own === undefined) await refuseUndeliverable({ ...session, cluster }, options)
       return own === undefined ? sharedCaProblems(cluster) : []
     },
     needs: { leadsTo: cluster, clientFiles: own === undefined || !passes, secrets: own === undefined },
@@ -89,7 +89,7 @@ async function decide(
       const store = await session.state.openPkiToSign()
       if (store !== undefined) await proveCertificates(edited, options, store, { operation: operationName })
       if (pausedAt === undefined) emit({ type: 'note', message: 'members now accept only TLS connections' })
-      if (!deliveries.isHeld) await afterRun(edited, options, pausedAt === undefined ? 'all' : 'nothing')
+      if (!deliveries.isHeld) await deliver(edited, options, pausedAt === undefined ? 'all' : 'nothing')
       if (pausedAt !== undefined && store !== undefined)
         await exportForClients(edited, store, pausedAt, { intent, next: finish })
       deliveries.refuseIfHeld(operationName, finish)

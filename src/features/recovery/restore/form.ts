@@ -9,10 +9,10 @@ import type { Problem } from '#engine/problem.ts'
 import type { Outcome } from '#engine/run-context.ts'
 import type { SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import { endMembers } from '#features/cluster/api.ts'
+import { deliver } from '#features/delivery/api.ts'
 import { readSnapshot } from '#features/past/api.ts'
 import { highestRevision } from '#observe/data/highest-revision.ts'
 import type { ObservedState } from '#observe/state.ts'
-import { afterRun } from '#session/after-run.ts'
 import type { RunAbout } from '#session/operation/run.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { contextOf, type Session } from '#session/session.ts'
@@ -126,7 +126,7 @@ async function recordedData(
 /** The cluster serves already, so no delivery fails the command. */
 async function deliverOrWarn(session: Session, options: ChangeOptions): Promise<void> {
   try {
-    await afterRun(session, options, 'nothing')
+    await deliver(session, options, 'nothing')
   } catch (error) {
     if (session.signal.aborted || !(error instanceof DeployError || error instanceof DeployErrors)) throw error
     session.emit({

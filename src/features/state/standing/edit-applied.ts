@@ -1,7 +1,8 @@
 import { join } from 'node:path'
 
-import type { Editing, FileEdit } from '#editing/edit.ts'
+import type { Editing } from '#editing/edit.ts'
 import type { Cluster } from '#inventory/model.ts'
+import type { FileEdit } from '#inventory/source/file-edit.ts'
 import { sourceText } from '#inventory/source/print.ts'
 import { replacedLines } from '#inventory/source/replaced-lines.ts'
 import { withValues } from '#inventory/source/with-values.ts'

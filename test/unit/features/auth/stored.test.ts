@@ -6,12 +6,12 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 
 import { usageError } from '#base/errors.ts'
 import { Secret } from '#base/secret.ts'
+import type { Preparing } from '#desired/additions.ts'
 import { isNewCluster, noteNewCluster } from '#features/auth/new-cluster.ts'
 import { makeTokenKey, tokenAdditions } from '#features/auth/tokens/token-key.ts'
 import { comparePasswords, recordedHashes, recordingPasswords } from '#features/auth/users/passwords.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
-import type { Preparing } from '#session/inside-etcd.ts'
 import { cluster, host } from '../../observe/samples.ts'
 import { authOf } from './samples.ts'
 

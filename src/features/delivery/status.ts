@@ -4,7 +4,7 @@ import type { StatusSection } from '#session/status-section.ts'
 import type { Colors } from '#ui/colors.ts'
 import { markedLine } from '#ui/marked-line.ts'
 import { expiryText } from '#ui/units.ts'
-import { hasDeliveries } from '../delivery/has-deliveries.ts'
+import { hasDeliveries } from './if-needed.ts'
 
 export interface DeliveryStatus {
   client: string
@@ -31,7 +31,7 @@ interface Json {
 /** The certificates of clients with `deliver`, on their machines. */
 export const deliveriesSection: StatusSection<Json, FoundDelivery[] | undefined> = {
   readMachines: async (context) =>
-    hasDeliveries(context.cluster) ? (await import('./read-deliveries.ts')).deliveriesStatus(context) : undefined,
+    hasDeliveries(context.cluster) ? (await import('./read-status.ts')).deliveriesStatus(context) : undefined,
   evaluate(facts, found) {
     const deliveries = found?.map(({ dueByLifetime = false, ...each }) =>
       followsLifetime(facts) ? { ...each, due: dueByLifetime } : each,

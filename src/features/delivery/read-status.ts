@@ -1,9 +1,9 @@
 import { DeployError } from '#base/errors.ts'
 import { daysLeft, isDue } from '#pki/reissue.ts'
 import type { MachineContext } from '#session/machines.ts'
-import { compareDeliveries, notRevoked } from '../delivery/compare.ts'
-import { readDeliveries, type DeliveryReading } from '../delivery/read.ts'
-import type { FoundDelivery } from './deliveries.ts'
+import { compareDeliveries, notRevoked } from './compare.ts'
+import { readDeliveries, type DeliveryReading } from './read.ts'
+import type { FoundDelivery } from './status.ts'
 
 /** Reads the client certificates on their machines, and compares them with `pki/` if this controller has it. */
 export async function deliveriesStatus(context: MachineContext): Promise<FoundDelivery[]> {

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 
-import { compareDeliveries, deliveryWaves, untilReloadFails } from '#features/clients/delivery/compare.ts'
-import type { DeliveredFile, ObservedDelivery } from '#features/clients/delivery/read.ts'
-import { minimal, resolved } from '../../../inventory/samples.ts'
-import { leafRequest, sampleCa } from '../../../pki/samples.ts'
-import { madePki, site } from '../../certificates/certs/run.ts'
+import { compareDeliveries, deliveryWaves, untilReloadFails } from '#features/delivery/compare.ts'
+import type { DeliveredFile, ObservedDelivery } from '#features/delivery/read.ts'
+import { minimal, resolved } from '../../inventory/samples.ts'
+import { leafRequest, sampleCa } from '../../pki/samples.ts'
+import { madePki, site } from '../certificates/certs/run.ts'
 
 const empty: ObservedDelivery = { files: new Map(), reloaded: undefined }
 const reloadWith = ['true']

@@ -7,13 +7,6 @@ import { runScript } from '#engine/run-script.ts'
 import type { Delivery } from '#inventory/model.ts'
 import { newestOf } from '#pki/client-files.ts'
 import type { PkiStore } from '#pki/store.ts'
-import {
-  excusedMachines,
-  type AfterRun,
-  type AfterRunOptions,
-  type AfterRunResult,
-  type FailsOn,
-} from '#session/after-run.ts'
 import { machineContext } from '#session/machines.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { contextOf, type Session } from '#session/session.ts'
@@ -26,18 +19,23 @@ import {
   type DeliveryChange,
   type DeliveryPlan,
 } from './compare.ts'
+import { excusedMachines, type DeliveryOptions, type FailsOn } from './options.ts'
 import { readDeliveries, withMachines } from './read.ts'
 
-/** Delivers the certificates of clients with `deliver` to their machines. */
-export const deliveries: AfterRun = { check: refuseUndeliverable, plan: planDeliveries, apply: deliverCertificates }
+export interface DeliveryResult {
+  /** Every machine has all that it needs. */
+  isComplete: boolean
+  /** The machines that lack something. */
+  failed: string[]
+}
 
 /** Gives the machines of clients the files that `pki/` has now. `again`: the command that repeats a failed delivery. */
-async function deliverCertificates(
+export async function deliverCertificates(
   session: Session,
-  options: AfterRunOptions,
+  options: DeliveryOptions,
   failsOn: FailsOn,
   again = suggest`up`,
-): Promise<AfterRunResult> {
+): Promise<DeliveryResult> {
   const { emit, changed } = session
   const store = await session.state.openPki()
   // If the CA key of an adopted cluster is lost, new clients get no certificate.
@@ -80,7 +78,7 @@ async function deliverCertificates(
  * Refuses a command before it changes the members, if a machine would refuse its files afterwards: for its host key,
  * for a missing secret, or for files of another CA. A machine that does not answer now may answer then.
  */
-async function refuseUndeliverable(session: Session, options: AfterRunOptions): Promise<void> {
+export async function refuseUndeliverable(session: Session, options: DeliveryOptions): Promise<void> {
   const store = await session.state.openPki()
   const needed = selected(session, store).filter(({ machine }) => !excusedMachines(options).includes(machine.name))
   const readings = await readDeliveries(machineContext({ ...session, options, command: 'up' }), needed)
@@ -126,7 +124,7 @@ async function recordCommands(
 }
 
 /** Returns the changes that `deliverCertificates` would apply after the `reissued` clients got new certificates. */
-async function planDeliveries(
+export async function planDeliveries(
   session: Session,
   options: CommonOptions,
   reissued: readonly string[],

@@ -1,0 +1,14 @@
+let list: readonly object[] | undefined
+
+/** No code below `features/` may import the features, so the program hands their list down when it starts. */
+export function useFeatures(all: readonly object[]): void {
+  if (list !== undefined && list !== all) throw new Error('the list of features cannot be replaced')
+  list = Object.freeze(all)
+}
+
+/** `Part` must be `Feature` or an interface that it extends, so that the compiler checks each declaration. */
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters
+export function featuresAs<Part extends object>(): readonly Part[] {
+  if (list === undefined) throw new Error('useFeatures was not called')
+  return list as readonly Part[]
+}
