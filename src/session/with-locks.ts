@@ -1,11 +1,19 @@
-import { takeLocks } from '#engine/locks.ts'
+import { takeLocks, type Locks } from '#engine/locks.ts'
+import type { Observer } from '#engine/run-context.ts'
 import { contextOf, type Session } from './session.ts'
 
-/** Holds the locks of all hosts for work without stages. The signal of `locked` also aborts if a lock is lost. */
-export async function withLocks<T>(session: Session, work: (locked: Session) => Promise<T>): Promise<T> {
-  const locks = await takeLocks(session.connections, session.fence, { ...contextOf(session), probes: () => [] })
+/**
+ * Holds the locks of all hosts for work without stages. The signal of `locked` also aborts if a lock is lost.
+ * The `probes` run in the command that takes a lock, and `work` gets their readings.
+ */
+export async function withLocks<T>(
+  session: Session,
+  work: (locked: Session, readings: Locks['readings']) => Promise<T>,
+  probes: Observer['probes'] = () => [],
+): Promise<T> {
+  const locks = await takeLocks(session.connections, session.fence, { ...contextOf(session), probes })
   try {
-    return await work({ ...session, signal: AbortSignal.any([session.signal, locks.lost]) })
+    return await work({ ...session, signal: AbortSignal.any([session.signal, locks.lost]) }, locks.readings)
   } finally {
     await locks.release()
   }

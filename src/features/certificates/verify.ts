@@ -3,12 +3,12 @@ import { suggest } from '#base/suggest.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
-import type { ClusterChange } from '#session/stages/cluster-change.ts'
+import type { ChangeRun } from '#session/stages/cluster-change.ts'
 import { runStages } from '#session/stages/run-stages.ts'
 import { provePeers, type PeerProof } from './verify-peers.ts'
 import { proveServed, type ServedProof } from './verify-served.ts'
 
-type Beside = Omit<ClusterChange, 'may'>
+type Beside = Omit<ChangeRun, 'may'>
 
 /**
  * Verifies with TLS handshakes that every member serves its newest certificates and that the other members accept them.

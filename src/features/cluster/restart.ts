@@ -7,7 +7,11 @@ export function restart(options: ChangeOptions): Promise<ExitCode> {
   const sinceMs = Date.now()
   return withSession({ command: 'restart' }, options, async (session) => {
     const { default: playbook } = await import('../../../playbooks/restart.ts')
-    await runStages(session, playbook(sinceMs).stages, options, { may: 'restart', isCertain: true })
+    await runStages(session, playbook(sinceMs).stages, options, {
+      may: 'restart',
+      isCertain: true,
+      narrowable: 'restart',
+    })
     return exitCode.done
   })
 }

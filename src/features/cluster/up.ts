@@ -11,7 +11,7 @@ export function up(options: ChangeOptions): Promise<ExitCode> {
     const { default: playbook, followUps } = await import('../../../playbooks/up.ts')
     const gone = await forgetStopped(session)
     for (const followUp of followUps) await followUp.check?.(session)
-    const { observed } = await runStages(session, playbook.stages, options)
+    const { observed } = await runStages(session, playbook.stages, options, { narrowable: 'up' })
     await applyFollowUps(session, followUps, options, observed)
     reportGone(session, gone)
     await noteOfRenewal(session)

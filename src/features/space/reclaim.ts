@@ -13,7 +13,7 @@ import { confirmQuorumImpact, notConfirmed } from '#session/confirm.ts'
 import { certificatesBeside } from '#session/operation/beside.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
-import type { ClusterChange } from '#session/stages/cluster-change.ts'
+import type { ChangeRun } from '#session/stages/cluster-change.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
 import { catchUpName } from '#steps/catch-up.ts'
 import { bytesText } from '#ui/units.ts'
@@ -87,7 +87,7 @@ async function checkBeforeCompaction({ session, options, before }: Reclaiming, c
  * Allows the run during unfinished operations that restarts do not disturb. These may be paused for a long time, or
  * cannot be finished while an alarm is active.
  */
-async function besideOperation(session: Session, observed: ObservedState): Promise<ClusterChange> {
+async function besideOperation(session: Session, observed: ObservedState): Promise<ChangeRun> {
   const unfinished = await recordedOperation(session.state, observed)
   const beside = unfinished && (await certificatesBeside(unfinished))
   refuse(session, checkUnfinished(unfinished, beside?.operation, observed))

@@ -6,7 +6,7 @@ import { reached, type ObservedState, type ReachedHost } from '#observe/state.ts
 import type { ChangeOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
 import { applyStages } from '#session/stages/apply.ts'
-import type { ClusterChange } from '#session/stages/cluster-change.ts'
+import type { ChangeRun } from '#session/stages/cluster-change.ts'
 import { openProvider } from '#session/stages/etcd-provider.ts'
 import { checkDefrag, checkNotCorrupt } from './checks.ts'
 import { defragsIn } from './steps.ts'
@@ -14,7 +14,7 @@ import { defragsIn } from './steps.ts'
 export interface Reclaiming {
   session: Session
   options: ChangeOptions
-  change: ClusterChange
+  change: ChangeRun
   /** The state before the first change. */
   before: ObservedState
 }

@@ -1,8 +1,8 @@
 import type { DeployError } from '#base/errors.ts'
-import { apply } from '#engine/apply.ts'
+import { apply, type Applied } from '#engine/apply.ts'
 import type { Wave } from '#engine/plan.ts'
 import type { Provider, Stage } from '#engine/playbook.ts'
-import type { Outcome, RunContext } from '#engine/run-context.ts'
+import type { Observer, Outcome, RunContext } from '#engine/run-context.ts'
 import { converge } from '#engine/run.ts'
 import { ownProbes } from '#observe/probe/answers.ts'
 import type { ObservedState } from '#observe/state.ts'
@@ -47,4 +47,9 @@ export async function applyWave<S>(
   { connections, fence }: Pick<RunContext, 'connections'> & { fence: RunContext['fence'] | undefined } = session,
 ): Promise<DeployError[]> {
   return (await apply({ ...contextOf(session), connections, fence, probes: () => [] }, wave, number)).failures
+}
+
+/** Works like `applyWave`, and runs the probes in the same command, after the changes. */
+export function applyWaveAndRead<S>(session: Session, wave: Wave<S>, probes: Observer['probes']): Promise<Applied> {
+  return apply({ ...contextOf(session), probes }, wave, 1)
 }

@@ -14,19 +14,12 @@ import type { ObservedHost, ObservedState } from '#observe/state.ts'
 /** How a command changes the cluster, if not as `up` does. */
 export interface ClusterChange {
   /**
-   * With `form`, the run may also bootstrap a new cluster. With `change`, it only changes an existing cluster. With
-   * `restart`, it writes no files.
+   * - `form`: the run applies the whole inventory, and bootstraps a cluster if there is none.
+   * - `change some`: it applies the whole inventory to the members of `--on`, and starts them.
+   * - `change`: it makes its own change to an existing cluster.
+   * - `restart`: it writes no files.
    */
-  may?: 'form' | 'change' | 'restart'
-  /** There is always something to change, so that the hosts are locked at once instead of being read first. */
-  isCertain?: true
-  /** Only warns about hosts that cannot be reached, and changes the others. */
-  withoutUnreachable?: true
-  /**
-   * The inputs that the steps use, so that an unused input cannot stop the run. The default is all inputs, or none if
-   * the run writes no files.
-   */
-  uses?: { binaries: boolean; secretsOf: readonly FeatureFiles[] }
+  may?: 'form' | 'change some' | 'change' | 'restart'
   /** Names of the unfinished operations that this run resumes or suspends; any other one refuses the run. */
   operation?: string | readonly string[]
   /** Members may run other releases than the inventory names. */
@@ -44,8 +37,6 @@ export interface ClusterChange {
   check?(run: Pick<ProviderOptions, 'cluster' | 'may'>, observed: ObservedState): Problem[]
   /** Whether all members that do not serve restart at the same time, because none can start alone. */
   restartsTogether?(target: StageTarget | undefined): boolean
-  /** Replaces the usual way to get the binaries. */
-  getBinaries?(run: ProviderOptions, observed: ObservedState): Promise<BroughtBinaries | 'not-at-hand'>
 
   /** Renews certificates before they are due. */
   renewal?: Renewal
@@ -59,8 +50,25 @@ export interface ClusterChange {
   restores?: DesiredSnapshot
 }
 
+/** A change with the choices of one run. Other commands that meet an unfinished operation do not inherit these. */
+export interface ChangeRun extends ClusterChange {
+  /** The refusal for an unreachable host suggests this command with `--on`. */
+  narrowable?: 'up' | 'restart'
+  /** There is always something to change, so that the hosts are locked at once instead of being read first. */
+  isCertain?: true
+  /** Only warns about hosts that cannot be reached, and changes the others. */
+  withoutUnreachable?: true
+  /**
+   * The inputs that the steps use, so that an unused input cannot stop the run. The default is all inputs, or none if
+   * the run writes no files.
+   */
+  uses?: { binaries: boolean; secretsOf: readonly FeatureFiles[] }
+  /** Replaces the usual way to get the binaries. */
+  getBinaries?(run: ProviderOptions, observed: ObservedState): Promise<BroughtBinaries | 'not-at-hand'>
+}
+
 /** A change of one cluster, and what the provider needs to prepare it. */
-export interface ProviderOptions extends ClusterChange {
+export interface ProviderOptions extends ChangeRun {
   cluster: Cluster
   emit: Emit
   signal: AbortSignal

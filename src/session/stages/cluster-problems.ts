@@ -45,7 +45,7 @@ export function clusterProblems(
       preflight(cluster, change.restores === undefined ? observed : withEnoughSpace(cluster, observed), {
         isFormed,
         on,
-        command: narrowable(change),
+        command: on === undefined ? change.narrowable : undefined,
         keepsFiles: may === 'restart',
         isRestore: change.restores !== undefined,
       }),
@@ -61,15 +61,10 @@ export function clusterProblems(
     ),
     // A member that joins gets new data.
     ...checkCopiedData(cluster, observed).filter((problem) => problem.error.host !== joins && concerns(problem, on)),
-    ...(isFormed ? startProblems(cluster, change, observed) : []),
+    ...(may === 'change some' && isFormed ? startProblems(cluster, change, observed) : []),
     ...(may === 'form' && !isFormed ? archivedData(cluster, change, observed) : []),
-    ...(may === 'form' || isNarrowedUp(change) ? releaseProblems(cluster.version, observed, cluster.auth) : []),
+    ...(may === 'form' || may === 'change some' ? releaseProblems(cluster.version, observed, cluster.auth) : []),
   ]
-}
-
-/** `up --on` is the only command that may write files for some members alone. */
-export function isNarrowedUp({ may, on, renewal }: ProviderOptions): boolean {
-  return may === 'change' && on !== undefined && renewal === undefined
 }
 
 /** Without the host of the removed member, as its state must not affect the others. */
@@ -90,12 +85,6 @@ function withEnoughSpace({ paths }: Cluster, observed: ObservedState): ObservedS
   )
 }
 
-/** The command that can leave out a host that is away, with `--on`. */
-function narrowable({ may, on, operation, restores }: ProviderOptions): 'up' | 'restart' | undefined {
-  if (may === 'change' || on !== undefined || operation !== undefined || restores !== undefined) return undefined
-  return may === 'form' ? 'up' : may
-}
-
 /** `down` keeps the data, but a new cluster does not use it. */
 function archivedData(cluster: Cluster, { restores, recorded }: ProviderOptions, observed: ObservedState): Problem[] {
   if (restores !== undefined || recorded !== undefined) return []
@@ -110,9 +99,8 @@ function archivedData(cluster: Cluster, { restores, recorded }: ProviderOptions,
 }
 
 /** Members started with `up --on` cannot serve if too few of the others run. */
-function startProblems(cluster: Cluster, change: ProviderOptions, observed: ObservedState): Problem[] {
-  const { on } = change
-  if (on === undefined || !isNarrowedUp(change)) return []
+function startProblems(cluster: Cluster, { on }: ProviderOptions, observed: ObservedState): Problem[] {
+  if (on === undefined) return []
   const starts = reachedHosts(observed).some(([name, { process }]) => on.has(name) && process === undefined)
   return starts ? checkStartQuorum(cluster, observed, on) : []
 }

@@ -25,8 +25,8 @@ import { guard } from '#preflight/quorum/restart.ts'
 import type { StoredState } from '#state/state.ts'
 import { additionsOfFeatures } from '../feature.ts'
 import type { Session } from '../session.ts'
-import type { ClusterChange, ProviderOptions } from './cluster-change.ts'
-import { clusterProblems, isNarrowedUp, withoutRemoved } from './cluster-problems.ts'
+import type { ChangeRun, ProviderOptions } from './cluster-change.ts'
+import { clusterProblems, withoutRemoved } from './cluster-problems.ts'
 import { fittingFormation } from './fitting-formation.ts'
 import { readSecrets } from './step-inputs.ts'
 
@@ -227,7 +227,7 @@ export async function openProvider(session: Session, change: ProviderWishes = {}
     emit,
     signal,
     on,
-    may: on === undefined ? 'form' : 'change',
+    may: on === undefined ? 'form' : 'change some',
     recorded: await session.state.record.read(),
     reveal: session.reveal,
     login:
@@ -241,7 +241,7 @@ export async function openProvider(session: Session, change: ProviderWishes = {}
   return EtcdProvider.open(options, session.state)
 }
 
-export type ProviderWishes = ClusterChange & Pick<ProviderOptions, 'recorded'>
+export type ProviderWishes = ChangeRun & Pick<ProviderOptions, 'recorded'>
 
 function clusterOf({ cluster, leaves, clusterDuring }: ProviderOptions): Cluster {
   const remaining = leaves === undefined ? cluster : withoutNode(cluster, leaves.name)
@@ -249,7 +249,7 @@ function clusterOf({ cluster, leaves, clusterDuring }: ProviderOptions): Cluster
 }
 
 function pkiOf(options: ProviderOptions, state: StoredState): ClusterPki {
-  const replacesRevoked = options.may === 'form' || isNarrowedUp(options)
+  const replacesRevoked = options.may === 'form' || options.may === 'change some'
   const isFirstUp = options.restores === undefined && options.operation === undefined
   const isRecovery = options.restores !== undefined
   return new ClusterPki({ ...options, state, cluster: clusterOf(options), replacesRevoked, isFirstUp, isRecovery })

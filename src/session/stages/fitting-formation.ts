@@ -12,7 +12,6 @@ import { checkEndedMembers } from '#preflight/members/ended.ts'
 import { membershipProblems, versionProblems } from '#preflight/members/membership.ts'
 import { notFormed } from '#preflight/not-bootstrapped.ts'
 import type { ProviderOptions } from './cluster-change.ts'
-import { isNarrowedUp } from './cluster-problems.ts'
 
 /**
  * Decides whether the hosts have a cluster or must bootstrap one. Throws if `pki/`, the hosts or the members do not fit
@@ -34,7 +33,7 @@ export async function fittingFormation(
   const check = formation.kind === 'formed' ? membershipProblems : versionProblems
   const misfits = ofTargets(check(cluster, observed, { joins, leaves, mixesReleases }), cluster, change, observed)
   if (misfits.length > 0) throw doNotFit('members', misfits)
-  if (formation.kind === 'bootstrap' && may !== 'form') throw notFormed(isNarrowedUp(change))
+  if (formation.kind === 'bootstrap' && may !== 'form') throw notFormed(may === 'change some')
   return formation
 }
 

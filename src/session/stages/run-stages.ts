@@ -12,12 +12,12 @@ import type { Session } from '../session.ts'
 import { applyStages } from './apply.ts'
 import { askingBeforeDowntime } from './ask-before-downtime.ts'
 import { askingBeforeOlderFiles } from './ask-before-older-files.ts'
-import type { ClusterChange } from './cluster-change.ts'
+import type { ChangeRun } from './cluster-change.ts'
 import { openProvider } from './etcd-provider.ts'
 import { recordSecrets } from './replaced-secrets.ts'
 import { inputsOf, readSecrets, withOptionalFiles, withReadableSecrets } from './step-inputs.ts'
 
-export interface Running extends ClusterChange, Pick<RunContext, 'atPause'> {
+export interface Running extends ChangeRun, Pick<RunContext, 'atPause'> {
   intent?: Intent
   pauses?: 'next' | 'all' | undefined
 }
@@ -63,7 +63,7 @@ export async function warnOfUnfinished({ state, connections, emit }: Session): P
 async function recordMembers(
   { cluster, state }: Session,
   observed: ObservedState,
-  { may, renewal }: ClusterChange,
+  { may, renewal }: ChangeRun,
 ): Promise<void> {
   const store = await state.openPki().catch(() => undefined)
   if (store?.records.formed === undefined) return

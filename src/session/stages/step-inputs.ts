@@ -8,10 +8,10 @@ import { observeHosts } from '#observe/hosts.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reachedHosts } from '#observe/state.ts'
 import type { Session } from '../session.ts'
-import type { ClusterChange } from './cluster-change.ts'
+import type { ChangeRun } from './cluster-change.ts'
 import { refuseReplacedSecrets } from './replaced-secrets.ts'
 
-export type Inputs = NonNullable<ClusterChange['uses']>
+export type Inputs = NonNullable<ChangeRun['uses']>
 
 export const noInputs: Inputs = { binaries: false, secretsOf: [] }
 

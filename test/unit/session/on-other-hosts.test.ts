@@ -34,7 +34,7 @@ function observed(hosts: Record<string, ObservedHost>): ObservedState {
 
 async function providerOf(options: Partial<ProviderOptions>): Promise<EtcdProvider> {
   const { signal } = new AbortController()
-  return EtcdProvider.open({ cluster: of, emit: () => {}, signal, may: 'change', ...options }, openState(of))
+  return EtcdProvider.open({ cluster: of, emit: () => {}, signal, may: 'change some', ...options }, openState(of))
 }
 
 async function refusals(now: ObservedState, options: Partial<ProviderOptions>) {
@@ -62,7 +62,7 @@ test.each([
   ['form', 'up'],
   ['restart', 'restart'],
 ] as const)('if a host is away, the message names the command that leaves it out: %s', async (may, command) => {
-  const [error] = await refusals(observed({ node3: away }), { may })
+  const [error] = await refusals(observed({ node3: away }), { may, narrowable: command })
   expect(error?.next).toContain(`to leave this host out for now: etcd-deploy ${command} --on node1,node2`)
 })
 
@@ -116,4 +116,11 @@ test('with --on, auth that another host reports still refuses the change', async
   const open = { ...of, tls: { ...of.tls, mode: 'server' as const } }
   const node1 = host(open, 'node1', { files: whole, space, etcd: etcd(open, 'node1', refusing) })
   expect(await refusals(observed({ node1 }), { cluster: open, on: new Set(['node2']) })).toHaveLength(1)
+})
+
+test('only a run that starts the members of --on needs a quorum with them', async () => {
+  const down = of.nodes.map(({ name }) => [name, { ...stopped(of, name), files: whole, space }] as const)
+  const [now, one] = [observed(Object.fromEntries(down)), new Set(['node1'])]
+  expect(await refusals(now, { on: one, may: 'change some' })).toMatchObject([{ exitCode: 3 }])
+  expect(await refusals(now, { on: one, may: 'change' })).toEqual([])
 })

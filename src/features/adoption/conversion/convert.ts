@@ -159,7 +159,8 @@ async function decide(
       await securePeerUrl(session, observed)
       const { default: playbook } = await import('../../../../playbooks/adopt.ts')
       const accepted = { ...ready, cluster: withAccepted(ready.cluster, differences) }
-      return runStages(accepted, playbook.stages, options, { ...adopting, ...about })
+      const may = session.on === undefined ? 'change' : 'change some'
+      return runStages(accepted, playbook.stages, options, { ...adopting, ...about, may })
     },
     report: async (after, outcome) => reportAftermath(after, etcds, outcome.observed, options.json !== true),
   }

@@ -62,7 +62,7 @@ export function revert(names: string, options: ChangeOptions & ConsentOptions): 
     for (const [name] of turns) {
       // Members that were returned before count for the quorum, too.
       const now = await observeMembers(session)
-      const about = { ...adopting, isCertain: true, operation: 'adopt' } as const
+      const about = { ...adopting, may: 'change some', isCertain: true, operation: 'adopt' } as const
       await runStages({ ...session, cluster: now.cluster, on: new Set([name]) }, stages, options, about)
     }
     emit({ type: 'note', message: `${[...on].join(', ')}: returned to the previous tool, with the same data` })

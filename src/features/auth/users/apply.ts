@@ -2,16 +2,16 @@ import { combineErrors, DeployError } from '#base/errors.ts'
 import type { Secret } from '#base/secret.ts'
 import { suggest } from '#base/suggest.ts'
 import { needsPassword } from '#deployed/login/layout.ts'
-import { apply } from '#engine/apply.ts'
-import { takeLocks } from '#engine/locks.ts'
 import type { HostReading, Probe } from '#engine/playbook.ts'
 import { root } from '#inventory/auth-names.ts'
 import type { Auth, Node } from '#inventory/model.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { ChangeOptions } from '#session/options.ts'
-import { contextOf, type Session } from '#session/session.ts'
+import type { Session } from '#session/session.ts'
+import { applyWaveAndRead } from '#session/stages/apply.ts'
 import { runStages } from '#session/stages/run-stages.ts'
+import { withLocks } from '#session/with-locks.ts'
 import { stage } from '#steps/playbook.ts'
 import { etcdctl } from '#steps/wrappers.ts'
 import { storedState } from '../stored.ts'
@@ -62,24 +62,21 @@ function wanted(found: FoundAuth, { auth, passwords, allowed, turnsOn }: Wishes)
  * Takes the locks, reads the users and roles through one member, and applies the differences that `decide` returns for
  * them. Throws unless etcd shows the result afterwards.
  */
-export async function applyDifferences(
+export function applyDifferences(
   session: Session,
   node: Node,
   decide: (found: FoundAuth) => Difference[],
   onNewPasswords: (found: FoundAuth, changes: Difference[]) => void = () => {},
 ): Promise<Difference[]> {
-  const { cluster, connections, fence } = session
+  const { cluster } = session
   const probes = (host: string): Probe[] =>
     host === node.name ? [{ name: 'auth', script: readScript(memberAccess(cluster, node)) }] : []
-  const context = { ...contextOf(session), probes }
-  const locks = await takeLocks(connections, fence, context)
-  try {
-    const before = foundIn(node, locks.readings)
+  const work = async (locked: Session, readingsBefore: ReadonlyMap<string, HostReading>): Promise<Difference[]> => {
+    const before = foundIn(node, readingsBefore)
     const differences = decide(before)
     if (differences.length === 0) return []
     const store = await session.state.openPki()
     session.changed.add(node.name)
-    const signal = AbortSignal.any([session.signal, locks.lost])
     // An interrupted run must have reported these, because the next one finds the passwords set.
     onNewPasswords(
       before,
@@ -87,7 +84,7 @@ export async function applyDifferences(
     )
     const changes = changesOf(cluster, node, differences, before, (checked) => onNewPasswords(before, [checked]))
     const found = await recordingPasswords(store, before.clusterId, passwordsAfter(differences), async () => {
-      const { readings, failures } = await apply({ ...context, signal }, changes, 1)
+      const { readings, failures } = await applyWaveAndRead(locked, changes, probes)
       if (failures.length > 0) throw combineErrors(failures, 'the users and roles could not be changed')
       return foundIn(node, readings)
     })
@@ -96,9 +93,8 @@ export async function applyDifferences(
       await storedState.write(store, { ...storedState.read(store), lastChange: { clusterId, revision } })
     refuseRemaining(node, decide(found))
     return differences
-  } finally {
-    await locks.release()
   }
+  return withLocks(session, work, probes)
 }
 
 function foundIn({ name }: Node, readings: ReadonlyMap<string, HostReading>): FoundAuth {

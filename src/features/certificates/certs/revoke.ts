@@ -12,7 +12,7 @@ import { needStore, withLocalSession } from '#session/local-session.ts'
 import { certificatesBeside } from '#session/operation/beside.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
-import type { ClusterChange } from '#session/stages/cluster-change.ts'
+import type { ChangeRun } from '#session/stages/cluster-change.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
 import { runStages } from '#session/stages/run-stages.ts'
 import { proveRefused } from '../verify-refused.ts'
@@ -69,7 +69,7 @@ export async function certsRevoke(target: string, options: RevokeOptions): Promi
 }
 
 /** Runs the preflight before revoking. If no host answers, `pki/` still records the revocation for the next `up`. */
-async function checkedChange(session: Session): Promise<ClusterChange> {
+async function checkedChange(session: Session): Promise<ChangeRun> {
   const observed = await observeHosts(session)
   const unfinished = await recordedOperation(session.state, observed)
   const beside = unfinished && (await certificatesBeside(unfinished))
@@ -82,7 +82,7 @@ async function checkedChange(session: Session): Promise<ClusterChange> {
 async function pushRevocationList(
   session: Session,
   options: CommonOptions,
-  change: ClusterChange,
+  change: ChangeRun,
   { store, revoked }: { store: PkiStore; revoked: readonly StoredLeaf[] },
 ): Promise<ExitCode> {
   const { default: playbook } = await import('../../../../playbooks/revoke.ts')

@@ -13,7 +13,7 @@ import { peerPortProblems } from '#preflight/certificates/peer-port.ts'
 import { certificatesIn } from '#preflight/certificates/pki-match.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
-import type { ClusterChange } from '#session/stages/cluster-change.ts'
+import type { ChangeRun } from '#session/stages/cluster-change.ts'
 import { runStages } from '#session/stages/run-stages.ts'
 import { signPeerNames } from '../signer/peer-names.ts'
 
@@ -53,7 +53,7 @@ export function endsRevert(store: PkiStore | undefined): boolean {
 export async function preparePeerIsolation(
   session: Session,
   options: ChangeOptions,
-  change: Omit<ClusterChange, 'may'> = {},
+  change: Omit<ChangeRun, 'may'> = {},
 ): Promise<void> {
   const { cluster } = session
   const store = await storeOf(session)

@@ -16,7 +16,7 @@ import { isUnfinished, liveRun } from '#session/live-run.ts'
 import { certificatesBeside } from '#session/operation/beside.ts'
 import type { CommonOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
-import type { ClusterChange } from '#session/stages/cluster-change.ts'
+import type { ChangeRun } from '#session/stages/cluster-change.ts'
 import { runStages } from '#session/stages/run-stages.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
 import { certificates } from '#steps/certificates.ts'
@@ -107,7 +107,7 @@ async function renewWith(
   session: Session,
   options: RotateOptions,
   stages: readonly EtcdStage[],
-  change: ClusterChange,
+  change: ChangeRun,
 ): Promise<void> {
   const { cluster } = session
   const before = await session.state.openPkiToSign()
