@@ -9,7 +9,7 @@ import type { Locks } from './locks.ts'
 import { observe } from './observe.ts'
 import { narrow, nextWave, stageAt, type Wave } from './plan.ts'
 import type { Change, HostReading, Probe, Stage, Provider } from './playbook.ts'
-import { refuse } from './refuse.ts'
+import { refuse, refuseUnlessAllowed } from './refuse.ts'
 import type { Outcome, RunContext } from './run-context.ts'
 
 /** Applies the stages while this run holds the locks of all hosts. */
@@ -119,10 +119,8 @@ export async function runLocked<W, S, T>(
   async function isAllowed(change: Change<S>, desired: W): Promise<boolean> {
     const refusal = provider.guard(change, desired, observed())
     if (refusal === undefined) return true
-    if (refusal.allowedBy === undefined) throw refusal.error
-    if (context.allowDowntime) return true
-    const { message, answered } = refusal.error
-    if (!(await context.ask.confirm(`${message} (${answered})`, refusal.allowedBy))) throw refusal.error
+    if (refusal.allowedBy !== undefined && context.allowDowntime) return true
+    await refuseUnlessAllowed(context.ask, refusal)
     context.allowDowntime = true
     markStale()
     await refresh()

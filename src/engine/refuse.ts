@@ -1,5 +1,5 @@
-import { combineErrors, warningOf } from '#base/errors.ts'
-import type { Emit } from './events.ts'
+import { combineErrors, DeployError, refusedError, warningOf } from '#base/errors.ts'
+import type { Ask, Emit } from './events.ts'
 import type { Problem } from './problem.ts'
 
 /** Prints the warnings and throws all errors together. `summary` replaces the message above several errors. */
@@ -15,4 +15,17 @@ export function refuse(
   if (errors.length === 0) return
   const count = `${errors.length} problems${context.changed.size === 0 ? '; nothing was changed' : ''}`
   throw combineErrors(errors, summary ?? count)
+}
+
+/** Throws a refusal of the quorum check, unless the user may allow the downtime, and does. */
+export async function refuseUnlessAllowed(ask: Pick<Ask, 'confirm'>, { error, allowedBy }: Problem): Promise<void> {
+  if (allowedBy === undefined) throw error
+  const { message, host, tried, answered, next } = error
+  const isAllowed = await ask.confirm(`${message} (${answered})`, allowedBy).catch((unasked: unknown) => {
+    if (!(unasked instanceof DeployError) || unasked.code !== 'input-needed') throw unasked
+    // The reader needs the reason first, while scripts rely on the code of a question without a terminal.
+    const flag = next.some((line) => line.includes(allowedBy)) ? [] : unasked.next
+    throw refusedError({ code: unasked.code, message, host, tried, answered, next: [...next, ...flag] })
+  })
+  if (!isAllowed) throw error
 }

@@ -1,4 +1,5 @@
 import { DeployError, exitCode, refusedError } from '#base/errors.ts'
+import { refuseUnlessAllowed } from '#engine/refuse.ts'
 import type { NodeName } from '#inventory/model.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
 import { isHealthy } from '#observe/members.ts'
@@ -39,8 +40,7 @@ export async function confirmQuorumImpact(
     const refusal =
       options.allowDowntime === true ? guardWhileCorrupt(restart, observed) : guard(cluster, restart, observed)
     if (refusal === undefined) continue
-    const { error, allowedBy } = refusal
-    if (allowedBy === undefined || !(await ask.confirm(`${error.message} (${error.answered})`, allowedBy))) throw error
+    await refuseUnlessAllowed(ask, refusal)
     options.allowDowntime = true
   }
 }

@@ -1,6 +1,7 @@
 import type { DesiredState, EtcdStage } from '#desired/state.ts'
 import { narrow, nextWave, stageAt } from '#engine/plan.ts'
 import type { Problem } from '#engine/problem.ts'
+import { refuseUnlessAllowed } from '#engine/refuse.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
 import type { ObservedState } from '#observe/state.ts'
@@ -31,9 +32,9 @@ export function askingBeforeDowntime(
     isFirst = false
     const { length } = desired.cluster.nodes
     if (length > quorumOf(length) || !areAllHealthy(desired.cluster, observed)) return desired
-    const { error, allowedBy } = firstRefusal(guard, stages, on, { desired, observed }) ?? {}
-    if (error === undefined || allowedBy === undefined) return desired
-    if (!(await ask.confirm(`${error.message} (${error.answered})`, allowedBy))) throw error
+    const refusal = firstRefusal(guard, stages, on, { desired, observed })
+    if (refusal?.allowedBy === undefined) return desired
+    await refuseUnlessAllowed(ask, refusal)
     options.allowDowntime = true
     return desired
   }

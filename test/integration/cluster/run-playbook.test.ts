@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -57,6 +57,21 @@ test('a playbook works before there is a cluster: it changes and restarts only c
   expect(summaryOf(again).changed).toEqual([])
   await hostOutput('node2', `echo '# by hand' >>${dropIn}`)
   expect(summaryOf(await run(chrony)).changed).toEqual(['node2'])
+})
+
+test('a copy of up forms a cluster, also if each step is wrapped and declares no inputs', async () => {
+  copyFileSync(new URL('../../../playbooks/up.ts', import.meta.url), join(site.folder, 'up.ts'))
+  const file = join(site.folder, 'wrapped.ts')
+  writeFileSync(
+    file,
+    `import { stage } from 'etcd-deploy'
+import up from './up.ts'
+const steps = up.stages.flatMap(({ steps }) => steps).map(({ inputs, ...step }) => step)
+export default { ...up, stages: [stage('wrapped', steps)] }
+`,
+  )
+  await expectDone(run(file))
+  await expectHealthy('node1')
 })
 
 test('a custom step between the built-in ones stops one member at a time, and never without quorum', async () => {

@@ -2,6 +2,8 @@ import { DeployErrors, usageError, DeployError } from '#base/errors.ts'
 import { manual } from '#base/manual.ts'
 import type { EtcdChange, EtcdStep, EtcdStage } from '#desired/state.ts'
 import { nextWave } from '#engine/plan.ts'
+import { configuration } from '#steps/configuration.ts'
+import { rollingRestart } from '#steps/rolling-restart.ts'
 
 export function checkedStage(stage: EtcdStage): EtcdStage {
   const steps = stage.steps.map(checkedStep)
@@ -16,8 +18,16 @@ export function checkedStage(stage: EtcdStage): EtcdStage {
   }
 }
 
+/**
+ * Playbooks for 1.0.0 declare no `inputs`. A step that wraps one of these under its name must still ask before it
+ * replaces the files of a newer etcd-deploy. Binaries and secrets need no such rule: `run` always provides them.
+ */
+const writingSettings = [configuration, rollingRestart]
+
 function checkedStep(step: EtcdStep): EtcdStep {
+  const inputs = writingSettings.find(({ name }) => name === step.name)?.inputs
   return {
+    ...(inputs && { inputs }),
     ...step,
     next: (desired, observed) => {
       const returned: unknown = withSource(`step ${step.name}: next`, () => step.next(desired, observed))

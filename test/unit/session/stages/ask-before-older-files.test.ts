@@ -2,8 +2,10 @@ import { expect, test } from 'vitest'
 
 import { layoutOf } from '#deployed/layout.ts'
 import { onceInstalled, textFile } from '#desired/file.ts'
+import { checkedStage } from '#features/cluster/run/validate-step.ts'
 import { askingBeforeOlderFiles } from '#session/stages/ask-before-older-files.ts'
 import { hostsProvider } from '#session/stages/hosts-provider.ts'
+import { stage } from '#steps/playbook.ts'
 import restart from '../../../../playbooks/restart.ts'
 import rotateCerts from '../../../../playbooks/rotate-certs.ts'
 import tlsEnable from '../../../../playbooks/tls-enable.ts'
@@ -64,4 +66,13 @@ test.each<[string, Scene, number]>([
   ['restart', { stages: restart(0).stages }, 0],
 ])('%s: with %j, the user is asked %i times', async (_, scene, times) => {
   expect((await asked(scene)).questions).toHaveLength(times)
+})
+
+test.each([
+  ['configuration', 1],
+  ['rolling restart', 1],
+  ['chrony', 0],
+])("for a user's step %s without inputs, as written for 1.0.0, the user is asked %i times", async (name, times) => {
+  const stages = [checkedStage(stage('mine', [{ name, next: () => [] }]))]
+  expect((await asked({ stages })).questions).toHaveLength(times)
 })

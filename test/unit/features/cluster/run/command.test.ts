@@ -173,8 +173,12 @@ describe('an invalid playbook', () => {
 
   test('cannot bypass the quorum check', async () => {
     const down = withNext(`() => [{ ...${whole}, takesDown: 'node1' }]`)
-    expect(await runPlaybook(down, { inventory })).toBe(3)
-    expect(output.stderr).toMatch(/node1 is needed for quorum/)
+    expect(await runPlaybook(down, { ...json(), yes: true })).toBe(3)
+    expect(events().find((event) => event.type === 'error')?.error).toMatchObject({
+      code: 'input-needed',
+      message: expect.stringContaining('quorum'),
+    })
+    expect(output.stdout).toContain('--allow-downtime')
     expect(fake.done).toEqual([])
   })
 })
