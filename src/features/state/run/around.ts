@@ -42,7 +42,7 @@ export async function around(session: Session, { command, options }: SharedRun, 
     if (error !== keeper.obstacle) await keeper.finish(false).catch(() => {})
     if (error !== keeper.obstacle && keeper.obstacle !== undefined) warnOfObstacle(session, keeper.obstacle)
     // After a change, the local file is the applied one.
-    if (session.changed.size === 0) replaceOldAdvice(keeper.standing, error)
+    if (session.changed.size === 0) replaceOldAdvice(keeper.inventory.standing, error)
     throw error
   } finally {
     keeper.close()
@@ -83,7 +83,7 @@ async function fetchAndWork(
   // Its requests leave the controller, although it changes no host.
   if (sharedState === 'locked') return keeper.changing(() => work(session))
   if (proves) await keeper.prove()
-  if (sharedState === 'proven first' && kind === 'changes') await keeper.consentToInventory()
+  if (sharedState === 'proven first' && kind === 'changes') await keeper.inventory.askIfOutdated()
   return work(session)
 }
 
@@ -91,7 +91,7 @@ async function fetchAndWork(
  * The work may begin at once only if it neither asks nor writes before it has read the hosts. `up` does so if another
  * inventory was applied, or if ended clusters have left members.
  */
-function mayBeginAtOnce({ standing }: Keeper, { local, replica }: Parts): boolean {
+function mayBeginAtOnce({ inventory: { standing } }: Keeper, { local, replica }: Parts): boolean {
   const position = local.position()
   if (position.base === undefined || position.busy !== undefined || replica.lacksFiles()) return false
   if (standing.outdated !== undefined || replica.hasUnstored()) return false
@@ -125,7 +125,9 @@ async function finish(keeper: Keeper, isDone: boolean): Promise<void> {
 }
 
 /** Only a command that changes the cluster stops for the question. `--yes` is the answer to its own questions. */
-async function reportOutdated({ session, standing }: Keeper, { local }: Parts, run: SharedRun): Promise<void> {
+async function reportOutdated(keeper: Keeper, { local }: Parts, run: SharedRun): Promise<void> {
+  const { session } = keeper
+  const { standing } = keeper.inventory
   const { outdated, written } = standing
   if (outdated === undefined) return
   const { kind, inventory } = commandTraits(run.command)
@@ -188,9 +190,9 @@ async function removeEverywhere({ connections }: Session, { shelves, local }: Pa
 }
 
 /** The host of a removed member keeps nothing of the cluster. */
-async function removeFromRemovedHosts({ session, cluster }: Keeper, { shelves, replica }: Parts): Promise<void> {
+async function removeFromRemovedHosts({ session, inventory }: Keeper, { shelves, replica }: Parts): Promise<void> {
   const removed = [...replica.held].filter(
-    ([host, id]) => id !== undefined && cluster.nodes.every(({ name }) => name !== host),
+    ([host, id]) => id !== undefined && inventory.cluster.nodes.every(({ name }) => name !== host),
   )
   for (const [host] of removed)
     await shelves.remove(host).catch((error: unknown) => {

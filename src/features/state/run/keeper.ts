@@ -12,13 +12,12 @@ import { withLocks } from '#session/with-locks.ts'
 import { digestsOf, newestRevision, type Digests } from '../files.ts'
 import type { Entry } from '../history.ts'
 import { connected, idIn } from '../hosts/shelves.ts'
-import { spellingOf, writtenInventory, type WrittenInventory } from '../inventory.ts'
-import { agreement, isApplied, noteIfApplied } from '../standing/compare.ts'
-import { confirmUndoing, updateFirst } from '../standing/report.ts'
+import { agreement } from '../standing/compare.ts'
 import type { Standing } from '../standing/working-cluster.ts'
 import { stateChanged } from '../sync/replica.ts'
-import { appliedNow, type Parts } from './parts.ts'
+import type { Parts } from './parts.ts'
 import { reportStored, warnOfObstacle } from './report.ts'
+import { RunInventory } from './run-inventory.ts'
 
 /**
  * Stores the state during a run: before each change of a host, and before the locks are released. So whatever a host or
@@ -28,20 +27,13 @@ export class Keeper implements Sharing, LockKeeper {
   readonly probe: Script
   /** The session for the work, whose locks lead here. */
   readonly session: Session
+  readonly inventory: RunInventory
   /** Why no state can be stored in this run. */
   obstacle: DeployError | undefined
   /** The run makes the hosts match the inventory. */
   isApplying = false
-  /** The cluster after the edits of this run. */
-  cluster: Cluster
   readonly #command: string
   readonly #parts: Parts
-  #standing: Standing
-  /** What this run records if it applies an inventory. */
-  #inventory: WrittenInventory
-  /** The inventory becomes the applied one: with the next change of a host, or in any case. */
-  #records: 'with a change' | 'always' | undefined
-  #mayUndo = false
   #locked: readonly string[] = []
   #endTurn: (() => void) | undefined
   #baseId: string | undefined
@@ -52,15 +44,9 @@ export class Keeper implements Sharing, LockKeeper {
   constructor(session: Session, command: string, parts: Parts, standing: Standing) {
     this.session = { ...session, sharing: this, fence: { ...session.fence, keeper: this } }
     this.probe = parts.shelves.probe
-    this.cluster = session.cluster
+    this.inventory = new RunInventory(this.session, command, parts, standing)
     this.#command = command
     this.#parts = parts
-    this.#standing = standing
-    this.#inventory = writtenInventory(standing.written)
-  }
-
-  get standing(): Standing {
-    return this.#standing
   }
 
   get isRescue(): boolean {
@@ -68,15 +54,12 @@ export class Keeper implements Sharing, LockKeeper {
   }
 
   /** Notes the state with which the work begins. */
-  async begin(standing = this.#standing): Promise<void> {
+  async begin(standing?: Standing): Promise<void> {
     const { local } = this.#parts
-    this.#standing = standing
     this.isApplying = false
-    this.#records = undefined
-    this.#mayUndo = false
     this.#baseId = local.position().base?.id
     this.#filesBefore = digestsOf(local.files())
-    await noteIfApplied(local, this.#inventory)
+    await this.inventory.begin(standing)
   }
 
   async beforeApplying(part: 'all' | 'certificates'): Promise<void> {
@@ -84,51 +67,20 @@ export class Keeper implements Sharing, LockKeeper {
     if (this.obstacle !== undefined && !this.isRescue) throw this.obstacle
     this.isApplying = true
     // `maintain` works with the applied inventory, not with the local one.
-    if (this.cluster.isMaintained === true) return
-    await this.consentToInventory()
-    const { outdated, conduct } = this.#standing
-    if (part === 'all' && conduct === 'own') this.#records ??= 'with a change'
-    else if (part === 'all' && outdated?.difference === 'old and edited') {
-      this.#inventory = (await import('../standing/edit-applied.ts')).appliedWith(outdated, this.cluster)
-      this.#records ??= 'with a change'
-    }
+    if (this.inventory.cluster.isMaintained === true) return
+    await this.inventory.askIfOutdated()
+    if (part !== 'all') return
+    await this.inventory.beforeApplyingAll()
     // Only `up` often has nothing to do. An operation must not find out after its snapshot and its questions.
-    if (part === 'all' && commandTraits(this.#command).inventory !== 'applies')
-      await this.#unlessRescue(() => replica.key())
+    if (commandTraits(this.#command).inventory !== 'applies') await this.#unlessRescue(() => replica.key())
   }
 
-  /** Refuses, or asks once, before a run changes the cluster with an outdated file. */
-  async consentToInventory(): Promise<void> {
-    const { outdated, conduct } = this.#standing
-    if (outdated !== undefined && conduct === 'update first') throw updateFirst(outdated, this.cluster.file)
-    if (outdated !== undefined && conduct === 'own' && !this.#mayUndo)
-      await confirmUndoing(this.session, this.#parts.local, outdated)
-    this.#mayUndo = true
-  }
-
-  async editApplied(change: FileEdit): Promise<Cluster | undefined> {
-    const { outdated, conduct } = this.#standing
-    if (outdated === undefined || conduct === 'own') return undefined
-    // Other commands only propose an edit, which a later `up` must find in the file.
-    if (conduct !== 'applied' || commandTraits(this.#command).kind === 'reads')
-      throw updateFirst(outdated, this.cluster.file)
-    const { appliedWith, editedValues } = await import('../standing/edit-applied.ts')
-    this.cluster = await editedValues(
-      { ...this.session, cluster: this.cluster },
-      outdated,
-      change,
-      this.#parts.local.folder,
-    )
-    this.#inventory = appliedWith(outdated, this.cluster)
-    this.#records = 'always'
-    return this.cluster
+  editApplied(change: FileEdit): Promise<Cluster | undefined> {
+    return this.inventory.editApplied(change)
   }
 
   inventoryEdited(cluster: Cluster): void {
-    const isOutdated = !this.#mayUndo && this.#standing.outdated !== undefined
-    this.cluster = cluster
-    this.#inventory = writtenInventory(cluster)
-    if (!isOutdated) this.#records = 'always'
+    this.inventory.edited(cluster)
   }
 
   async changing<T>(work: () => Promise<T>): Promise<T> {
@@ -172,7 +124,7 @@ export class Keeper implements Sharing, LockKeeper {
   }
 
   beforeChange(): Promise<void> {
-    if (this.#records !== undefined) this.#records = 'always'
+    this.inventory.beforeChange()
     return this.#checkpoint(true)
   }
 
@@ -185,9 +137,7 @@ export class Keeper implements Sharing, LockKeeper {
   /** Stores what the work has changed after its last lock. `isDone`: it has succeeded. */
   async finish(isDone: boolean): Promise<void> {
     const { local, replica } = this.#parts
-    // Other commands that change no host have not compared the hosts with all of the inventory.
-    if (isDone && commandTraits(this.#command).inventory === 'applies' && this.#isInventoryNew())
-      this.#records = 'always'
+    if (isDone) this.inventory.afterSuccess()
     const completes = isDone && this.isApplying && this.obstacle === undefined
     const isDue = this.#hasChanged() || (completes && (replica.hasUnstored() || this.#isLacking()))
     if (isDue)
@@ -229,13 +179,12 @@ export class Keeper implements Sharing, LockKeeper {
 
   async #store(hosts: readonly string[]): Promise<void> {
     const { local, replica } = this.#parts
-    const own = appliedNow(this.#inventory, replica.base?.inventory)
-    const inventory = (this.#recordsInventory() ? undefined : replica.base?.inventory) ?? own
+    const { inventory, isLocal } = this.inventory.toStore()
     const state = await replica.store(hosts, inventory)
     this.#stored = state
     this.#baseId = state.id
     this.#filesBefore = digestsOf(state.files)
-    if (inventory === own && this.#standing.conduct === 'own') await local.update(agreement(own))
+    if (isLocal) await local.update(agreement(inventory))
     if (this.isApplying) await local.update({ busy: 'run' })
   }
 
@@ -244,27 +193,13 @@ export class Keeper implements Sharing, LockKeeper {
     const { local, replica } = this.#parts
     const files = local.files()
     if (newestRevision(files.keys()) === 0) return false
-    if (this.#recordsInventory()) return true
+    if (this.inventory.isUnstored()) return true
     // Another run on this controller may have stored the change.
     return !isDeepStrictEqual(digestsOf(files), this.#filesBefore) && replica.hasUnstored()
   }
 
-  #recordsInventory(): boolean {
-    const applied = this.#parts.replica.base?.inventory
-    if (this.#records !== 'always' || applied === undefined) return this.#records === 'always'
-    const { signerCa = applied.signerCa } = this.#inventory
-    return spellingOf(applied) !== spellingOf(this.#inventory) || signerCa !== applied.signerCa
-  }
-
-  /** Two controllers whose inventories differ only in their logins must not keep storing new states in turns. */
-  #isInventoryNew(): boolean {
-    const { base, agreed } = this.#parts.local.position()
-    if (base === undefined || !isApplied(base.inventory, this.#inventory)) return true
-    return agreed !== undefined && agreed.spelling !== spellingOf(this.#inventory)
-  }
-
   #nodes(): string[] {
-    return this.cluster.nodes.map(({ name }) => name)
+    return this.inventory.cluster.nodes.map(({ name }) => name)
   }
 
   /** Whether a host that has answered has an older state or none. */
