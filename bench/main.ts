@@ -66,7 +66,7 @@ async function bench(options: Options): Promise<void> {
 }
 
 function situationsOf({ only, rttMs, peers }: Options): Situation[] {
-  const wanted = works.filter((work) => only.includes(work))
+  const wanted = works.filter((work) => only.includes(work === 'shared noop' ? 'noop' : work))
   const all = ['etcd-deploy', ...peers] as const
   // The slow tools take part only where a target or README compares with them: they would make a run last over an hour.
   const far = all.filter((tool) => tool !== 'ansible' && tool !== 'mitogen')

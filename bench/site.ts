@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
@@ -18,7 +19,7 @@ export interface Site {
 export const inventoryName = 'inventory.mjs'
 
 /** Creates the directory with an inventory for etcd-deploy. */
-export async function makeSite(site: Site): Promise<Site> {
+export async function makeSite(site: Site, moreKeys: object = {}): Promise<Site> {
   const { folder, ways, release } = site
   await mkdir(folder, { recursive: true })
   const inventory = {
@@ -27,7 +28,14 @@ export async function makeSite(site: Site): Promise<Site> {
     nodes: Object.fromEntries(ways.hosts.map(({ name, address, ssh }) => [name, { address, ssh }])),
     ssh: { user: 'root', key: stateFiles.key, knownHosts: ways.knownHosts, agent: false, config: false },
     binaries: { file: release.tarball },
+    ...moreKeys,
   }
   await writeFile(join(folder, inventoryName), `export default ${JSON.stringify(inventory)}\n`)
   return site
+}
+
+export async function addSharedState(site: Site): Promise<void> {
+  const file = join(site.folder, 'passphrase')
+  await writeFile(file, randomUUID(), { mode: 0o600 })
+  await makeSite(site, { state: { passphrase: { file } } })
 }

@@ -6,7 +6,7 @@ import { measure, type Cost } from './measure.ts'
 import { figure, median, medians, type Figure } from './median.ts'
 import { eventsIn, freshPhasesOf, lookPhasesOf, rotatePhasesOf, summaryIn, type Phases } from './profile.ts'
 import type { Release } from './release.ts'
-import { makeSite, type Site } from './site.ts'
+import { addSharedState, makeSite, type Site } from './site.ts'
 import { commandFor, works, type Tool, type Work } from './tools.ts'
 import { openWays, type Link } from './ways.ts'
 
@@ -90,6 +90,11 @@ interface Sample {
 async function sampleOf(tool: Tool, work: Work, site: Site): Promise<Sample | undefined> {
   const command = commandFor(tool, work, site)
   if (command === undefined) return undefined
+  if (work === 'shared noop') {
+    await addSharedState(site)
+    // The first run stores the state.
+    await measure(command, site.folder)
+  }
   site.ways.bytes()
   const [first, before] = [await lastPid(), await lastPid()]
   const { cost, stdout } = await measure(command, site.folder)

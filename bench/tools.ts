@@ -5,14 +5,15 @@ import type { Command } from './measure.ts'
 import type { Peer } from './options.ts'
 import { inventoryName, type Site } from './site.ts'
 
-/** The kinds of work on one cluster, in this order. */
-export const works = ['fresh', 'noop', 'status', 'rotate', 'restart'] as const
+/** The kinds of work on one cluster, in this order. The last one adds shared state to the cluster. */
+export const works = ['fresh', 'noop', 'status', 'rotate', 'restart', 'shared noop'] as const
 export type Work = (typeof works)[number]
 export type Tool = 'etcd-deploy' | Peer
 
 /** Returns undefined if the tool has no such command. */
 export function commandFor(tool: Tool, work: Work, site: Site): Command | undefined {
   if (tool === 'etcd-deploy') return ownCommand(ownArguments[work], site)
+  if (work === 'shared noop') return undefined
   if (work === 'status' && tool !== 'shell') return undefined
   // Compressed or not, the other work is the same.
   if (work !== 'fresh' && tool === 'shell packed') return undefined
@@ -46,6 +47,7 @@ export function ownCommand(
 const ownArguments: Record<Work, string[]> = {
   fresh: ['up', '--json'],
   noop: ['up', '--json'],
+  'shared noop': ['up', '--json'],
   status: ['status', '--json'],
   rotate: ['rotate-certs', '--yes', '--json'],
   restart: ['restart', '--yes', '--json'],
