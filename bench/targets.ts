@@ -42,7 +42,7 @@ export function verdicts({ measured, many, versionSeconds }: Results): Verdict[]
 interface Target extends Link {
   /** Three by default. */
   hosts?: number
-  work: Work
+  work: Exclude<Work, 'shared noop'>
   /** The time is compared with the fastest of these. */
   against: readonly { tool: Tool; work: Work }[]
   called: string

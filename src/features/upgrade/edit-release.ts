@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 
 import { readText } from '#base/text-file.ts'
-import { changeInventoryFile, editText } from '#editing/edit.ts'
+import { changeInventoryFile, editText, type Editing } from '#editing/edit.ts'
 import { declaredValues, editedCluster } from '#editing/validate-edits.ts'
 import { parseVersion, sameSeries } from '#etcd/releases/versions.ts'
 import { pathText } from '#inventory/mistakes/describe.ts'
@@ -11,7 +11,6 @@ import { schema } from '#inventory/schema.ts'
 import { editInventory, type Edited } from '#inventory/source/edit.ts'
 import { removeFromSource } from '#inventory/source/remove.ts'
 import { withEdits } from '#inventory/source/with-edits.ts'
-import type { Session } from '#session/session.ts'
 import { translateSettings, type Translation } from './translate-settings.ts'
 
 /**
@@ -19,7 +18,7 @@ import { translateSettings, type Translation } from './translate-settings.ts'
  * code computes these values, so that the user must edit them.
  */
 export async function editRelease(
-  session: Session,
+  session: Editing,
   release: string,
   { beforeWriting, enablesV2 }: { beforeWriting?: () => Promise<void>; enablesV2?: boolean } = {},
 ): Promise<{ cluster: Cluster; isEdited: boolean }> {
@@ -40,7 +39,7 @@ export async function editRelease(
  * Returns true if the user has since changed the release in the inventory. A computed version does not count, because
  * `upgrade` cannot edit it.
  */
-export async function wasReverted({ cluster }: Session, release: string): Promise<boolean> {
+export async function wasReverted({ cluster }: Pick<Editing, 'cluster'>, release: string): Promise<boolean> {
   const { file, version } = cluster
   if (version === release) return false
   const edits = [{ path: ['version'], from: version, to: release }]
@@ -49,7 +48,7 @@ export async function wasReverted({ cluster }: Session, release: string): Promis
 
 /** Returns the cluster with this release. It rejects settings that the release has under no name. */
 export async function withRelease(
-  { cluster }: Session,
+  { cluster }: Pick<Editing, 'cluster'>,
   release: string,
   enablesV2 = false,
 ): Promise<Translation & { cluster: Cluster }> {

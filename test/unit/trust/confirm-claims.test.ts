@@ -5,19 +5,20 @@ import { confirmRestoration } from '#features/recovery/restore/confirm-claim.ts'
 import { endpoints } from '#inventory/move.ts'
 import { initialCluster } from '#inventory/network/urls.ts'
 import { readClaim } from '#observe/parse/claim.ts'
-import type { Session } from '#session/session.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { cluster, etcd, host } from '../observe/samples.ts'
+import { sampleSession } from '../session/sample-session.ts'
 
 const of = cluster()
 const healthy = {
   hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name, { etcd: etcd(of, name, { clusterId: 'cc' }) })])),
 }
 const store = { records: { formed: { clusterId: 'cc', members: of.nodes }, ended: [], closed: [{ clusterId: 'bb' }] } }
-const session = {
+const session = sampleSession({
   cluster: of,
   connections: new Map(),
-  state: { openPki: async () => store, snapshotFolder: () => '/snapshots' },
-} as unknown as Session
+  state: { openPki: async () => store as unknown as PkiStore, snapshotFolder: () => '/snapshots' },
+})
 
 test.each([
   { clusterId: 'dead', left: 3, why: 'it replaces the cluster dead, which pki/ does not know' },

@@ -14,8 +14,9 @@ import { leaseIn, limits, markIn, revisionsIn, startIn } from '#features/journal
 import { parseListing } from '#features/journal/read/on-hosts.ts'
 import { BrokenSegment, segmentOf } from '#features/journal/read/segment.ts'
 import type { RunOptions, Script } from '#host/host.ts'
-import type { Session } from '#session/session.ts'
 import { backupAt } from '../features/backups/samples.ts'
+import { cluster as sampleCluster } from '../observe/samples.ts'
+import { connectedTo, sampleSession } from '../session/sample-session.ts'
 import { temporaryFolder } from '../steps/local-script.ts'
 
 const sum = '0123456789abcdef'
@@ -125,13 +126,13 @@ test('a host cannot avoid the checksum with another name', async () => {
   const bytes = packed(line(put))
   const good = name.replace(sum, createHash('sha256').update(bytes).digest('hex').slice(0, 16))
   const firstEvents = async (sent: string) => {
-    const run = (_: Script[], { stdoutTo }: RunOptions) => {
+    const run = (_: readonly Script[], { stdoutTo }: RunOptions) => {
       stdoutTo?.(Buffer.concat([Buffer.from(`${sent}\n`), bytes]))
-      return Promise.resolve({ blocks: [{ code: 0, stdout: `segment 1 ${good}\n` }], stderr: '' })
+      return Promise.resolve({ blocks: [{ code: 0, stdout: `segment 1 ${good}\n` }], stderr: '', durationMs: 1 })
     }
-    const connections = new Map([['node1', { kind: 'connected', host: { run } }]])
-    const cluster = { service: { name: 'etcd' }, backup: { journalS: 60, directory: '/backups' } }
-    return (await openJournals({ cluster, connections } as unknown as Session))('a').events(2, 2).next()
+    const connections = new Map([connectedTo('node1', run)])
+    const cluster = sampleCluster({ backup: { every: '1h', journal: '1m', directory: '/backups' } })
+    return (await openJournals(sampleSession({ cluster, connections })))('a').events(2, 2).next()
   }
   expect(await firstEvents(good)).toMatchObject({ value: [{ modRevision: 2 }] })
   for (const sent of ['other', name]) await expect(firstEvents(sent)).rejects.toMatchObject({ code: 'journal-gap' })

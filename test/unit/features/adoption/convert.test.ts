@@ -7,8 +7,9 @@ import { findEtcd } from '#found/find-etcd.ts'
 import { observeMembers } from '#found/observe-members.ts'
 import { lend } from '#login/lend.ts'
 import type { ObservedEtcd } from '#observe/state.ts'
-import { withSession, type Session } from '#session/session.ts'
+import { withSession } from '#session/session.ts'
 import { etcd, host } from '../../observe/samples.ts'
+import { connectedTo, sampleSession } from '../../session/sample-session.ts'
 import { compared, newCa, started, tlsFiles, usualFlags } from './compared.ts'
 
 vi.mock('#features/adoption/conversion/import-certificates.ts')
@@ -35,9 +36,9 @@ async function convertWithAuth(flags: object, confirm: (question: string) => Pro
     return { cluster, observed: { hosts: new Map([['s1', on]]) } }
   }
   const nothing = () => Promise.resolve(undefined)
-  const state = { openPkiToSign: nothing, record: { read: nothing } }
-  const connections = new Map([['s1', { kind: 'connected', host: {} }]])
-  const session = { cluster, ask: { confirm }, state, connections, changed: new Set() } as unknown as Session
+  const state = { openPkiToSign: nothing }
+  const connections = new Map([connectedTo('s1')])
+  const session = sampleSession({ cluster, ask: { confirm }, state, connections })
   vi.mocked(withSession).mockImplementation((_about, _options, work) => work(session, nothing, Promise.resolve()))
   vi.mocked(observeMembers)
     .mockReset()

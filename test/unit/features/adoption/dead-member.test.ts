@@ -2,6 +2,7 @@ import { expect, test, vi } from 'vitest'
 
 import { confirmReplacement } from '#features/adoption/replacement.ts'
 import type { Session } from '#session/session.ts'
+import { sampleSession } from '../../session/sample-session.ts'
 import { compared, started, usualFlags } from './compared.ts'
 
 /** s2 is dead, and SSH knows it as `address`. */
@@ -20,7 +21,7 @@ async function adopted(
   const living = await named(1)
   const { cluster, differences } = compared(living, { ...(await named(2)), address, etcd: undefined })
   const emit = vi.fn<Session['emit']>()
-  const session = { cluster, emit, ask: { confirm: () => Promise.resolve(false) } } as unknown as Session
+  const session = sampleSession({ cluster, emit, ask: { confirm: () => Promise.resolve(false) } })
   const etcds = new Map([['s1', living.etcd ?? expect.fail()]])
   const replace = (options = {}) =>
     confirmReplacement({ session, etcds, observed: { hosts: new Map() }, store: undefined }, 's2', options)

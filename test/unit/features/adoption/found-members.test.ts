@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { FoundMembers } from '#features/adoption/during-adoption.ts'
 import { confirmReplacement } from '#features/adoption/replacement.ts'
 import { obstaclesOf } from '#features/adoption/survey/found-members.ts'
-import type { Session } from '#session/session.ts'
+import { sampleSession } from '../../session/sample-session.ts'
 import { compared, newCa, started, tlsFiles, usualFlags } from './compared.ts'
 import { found } from './samples.ts'
 
@@ -14,7 +14,7 @@ const plainPeers = { 'listen-peer-urls': 'http://10.0.0.1:2380', 'initial-advert
 async function firstOfThree(flags: Record<string, string>): Promise<FoundMembers> {
   const member = await started(1, flags, files)
   const { cluster } = compared(member, ...[2, 3].map((index) => ({ ...found(index), etcd: undefined })))
-  const session = { cluster, emit: () => {}, ask: { confirm: () => Promise.resolve(false) } } as unknown as Session
+  const session = sampleSession({ cluster, emit: () => {}, ask: { confirm: () => Promise.resolve(false) } })
   return {
     session,
     etcds: new Map(member.etcd && [['s1', member.etcd]]),

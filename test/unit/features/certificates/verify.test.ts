@@ -4,8 +4,8 @@ import { provePeers } from '#features/certificates/verify-peers.ts'
 import { proveServed } from '#features/certificates/verify-served.ts'
 import { proveCertificates } from '#features/certificates/verify.ts'
 import type { PkiStore } from '#pki/store.ts'
-import type { Session } from '#session/session.ts'
 import { runStages } from '#session/stages/run-stages.ts'
+import { sampleSession } from '../../session/sample-session.ts'
 
 vi.mock('#features/certificates/verify-served.ts')
 vi.mock('#features/certificates/verify-peers.ts')
@@ -16,7 +16,7 @@ test('a member that still serves its previous certificate at a pause is restarte
   vi.mocked(proveServed).mockResolvedValueOnce({ stale, notSeen: [] }).mockResolvedValue({ stale: [], notSeen: [] })
   vi.mocked(provePeers).mockResolvedValue({ proved: 6, failed: [], notSeen: [] })
   const session = { emit: () => {}, ask: { confirm: () => Promise.resolve(true) }, connections: new Map() }
-  await proveCertificates(session as unknown as Session, {}, {} as PkiStore, { operation: 'rotate-certs --ca' })
+  await proveCertificates(sampleSession(session), {}, {} as PkiStore, { operation: 'rotate-certs --ca' })
   const [[restarting, , , running] = []] = vi.mocked(runStages).mock.calls
   expect(restarting?.on).toEqual(new Set(['node1']))
   expect(running).toEqual({ may: 'restart', isCertain: true, operation: 'rotate-certs --ca' })

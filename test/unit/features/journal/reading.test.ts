@@ -4,23 +4,25 @@ import { journalInFiles, openJournals } from '#features/journal/api.ts'
 import { eventsIn } from '#features/journal/read/contents.ts'
 import type { Script } from '#host/host.ts'
 import type { Session } from '#session/session.ts'
+import { cluster as sampleCluster } from '../../observe/samples.ts'
+import { connectedTo, sampleSession } from '../../session/sample-session.ts'
 
 const savedS = 1_800_000_000
 
 function connection(name: string, aheadMs: number) {
-  const run = ([script]: Script[]) => {
+  const run = ([script]: readonly Script[]) => {
     const listing = `clock ${Date.now() + aheadMs}\nsegment 1 a-1-9-${savedS}-${savedS}-${'0'.repeat(16)}-${name}.journal.gz\n`
     const stdout = script?.args?.[1] === 'marks' ? `#mark ${savedS}000 9\n` : listing
-    return Promise.resolve({ blocks: [{ code: 0, stdout }], stderr: '' })
+    return Promise.resolve({ blocks: [{ code: 0, stdout }], stderr: '', durationMs: 1 })
   }
-  return [name, { kind: 'connected', host: { run } }] as const
+  return connectedTo(name, run)
 }
 
 test('the times of a host with a slow clock count as later, and those of a fast one never as earlier', async () => {
   const emit = vi.fn<Session['emit']>()
   const connections = new Map([connection('slow', -90_000), connection('fast', 30_000)])
-  const cluster = { service: { name: 'etcd' }, backup: { journalS: 60, directory: '/backups' } }
-  const journal = (await openJournals({ cluster, connections, emit } as unknown as Session))('a')
+  const cluster = sampleCluster({ backup: { every: '1h', journal: '1m', directory: '/backups' } })
+  const journal = (await openJournals(sampleSession({ cluster, connections, emit })))('a')
   const later = (timeMs: number): number => Math.round((timeMs / 1000 - savedS) / 30) * 30
   expect((await journal.marks()).map(({ timeMs }) => later(timeMs))).toEqual([90, 0])
   expect(journal.segments.map(({ toMs }) => later(toMs))).toEqual([90, 0])

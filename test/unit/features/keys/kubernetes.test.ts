@@ -10,10 +10,11 @@ import { requestOf, type RestoreOptions } from '#features/keys/restore/request.t
 import { writeSteps } from '#features/keys/restore/write.ts'
 import { withSpools } from '#features/past/keys/spools.ts'
 import { readTimeline } from '#features/past/keys/timeline.ts'
-import type { Session } from '#session/session.ts'
 import { deleteKeys, fillKeys } from '../../../integration/keys/client.ts'
 import { someReleases, startEtcd, type LocalEtcd } from '../../etcd/kv/local-etcd.ts'
+import { cluster as sampleCluster } from '../../observe/samples.ts'
 import { reading } from '../../observe/samples.ts'
+import { sampleSession } from '../../session/sample-session.ts'
 
 // These objects are JSON. test/integration/keys/namespace.test.ts has the protobuf and the controllers of Kubernetes.
 describe.skipIf(someReleases.length === 0)('the keys of Kubernetes in a real etcd', () => {
@@ -66,7 +67,7 @@ describe.skipIf(someReleases.length === 0)('the keys of Kubernetes in a real etc
   async function plan(given: RestoreOptions = {}, prefix = '') {
     const events: RunEvent[] = []
     const [state, emit] = [{ snapshotFolder: () => etcd.folder }, (event: RunEvent) => events.push(event)]
-    const session = { cluster: { name: 'test' }, connections: new Map(), state, signal, emit } as unknown as Session
+    const session = sampleSession({ cluster: sampleCluster({ cluster: 'test' }), state, signal, emit })
     const options = { namespace: 'shop', etcdPrefix: root.slice(1, -1), ...given }
     const [request, head] = [await requestOf(prefix, options), await kv.head()]
     const member = { kv, observed: reading().observed, ...head, timeline: () => readTimeline(session, head) }

@@ -26,7 +26,9 @@ import type { Session } from '#session/session.ts'
 import { contentsOf, deleteKeys, fillKeys } from '../../../integration/keys/client.ts'
 import { toldBy } from '../../cli/local-hosts.ts'
 import { someReleases, startEtcd, type LocalEtcd } from '../../etcd/kv/local-etcd.ts'
+import { cluster as sampleCluster } from '../../observe/samples.ts'
 import { cluster, etcd as observedEtcd, host, reading } from '../../observe/samples.ts'
+import { sampleSession } from '../../session/sample-session.ts'
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
 const { signal } = new AbortController()
@@ -57,7 +59,7 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     observed: ObservedState = reading().observed,
   ): Promise<Plan> {
     const state = { snapshotFolder: () => etcd.folder }
-    const session = { cluster: { name: 'test' }, connections: new Map(), state, signal, emit } as unknown as Session
+    const session = sampleSession({ cluster: sampleCluster({ cluster: 'test' }), state, signal, emit })
     const request = await requestOf(prefix, options)
     const head = await kv.head()
     const member: Search['member'] = { kv, observed, ...head, timeline: () => readTimeline(session, head) }

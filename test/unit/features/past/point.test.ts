@@ -5,8 +5,8 @@ import type { Moment } from '#etcd/moment.ts'
 import { Journal } from '#features/journal/read/journal.ts'
 import type { Archive } from '#features/past/archive.ts'
 import { choosePoint, type PointChoice } from '#features/past/point.ts'
-import type { Session } from '#session/session.ts'
 import { cluster } from '../../observe/samples.ts'
+import { sampleSession } from '../../session/sample-session.ts'
 import { backupAt } from '../backups/samples.ts'
 
 const atHour = (hour: number): number => Date.UTC(2026, 0, 1, 0, 60 * hour)
@@ -31,7 +31,7 @@ const segments = [
 async function chosen(choice: Partial<PointChoice>, { backups = [backup(6, 360), backup(1, 60)], damaged = '' } = {}) {
   const said: string[] = []
   const emit = (event: RunEvent) => 'message' in event && said.push(event.message)
-  const session = { cluster: cluster(), connections: new Map(), emit } as unknown as Session
+  const session = sampleSession({ cluster: cluster(), connections: new Map(), emit })
   const journal = new Journal(segments, {
     bytes: () => Promise.reject(new Error('unused')),
     notes: async (_, __, parse) =>

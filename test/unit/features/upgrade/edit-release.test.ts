@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 
 import { editRelease } from '#features/upgrade/edit-release.ts'
 import { loadInventory } from '#inventory/load.ts'
-import type { Session } from '#session/session.ts'
+import { sampleSession } from '../../session/sample-session.ts'
 
 function source(version: string, [common, own = '{}']: readonly string[]): string {
   return `export default { cluster: 'a', version: '${version}', settings: ${common}, nodes: { a: { address: '10.0.0.1', settings: ${own} } } }`
@@ -21,7 +21,7 @@ async function edited(from: string, to: string, settings: readonly string[]) {
     emit: (event: unknown) => events.push(event),
     ask: { confirm: async () => true },
   }
-  const { isEdited } = await editRelease(session as unknown as Session, to)
+  const { isEdited } = await editRelease(sampleSession(session), to)
   return { isEdited, text: readFileSync(file, 'utf8'), output: JSON.stringify(events) }
 }
 

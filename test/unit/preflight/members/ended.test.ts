@@ -13,11 +13,10 @@ import { sansOf } from '#pki/sans.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { endedProblems, checkEndedMembers } from '#preflight/members/ended.ts'
 import { forgetHost, readState } from '#session/forget-ended.ts'
-import type { Session } from '#session/session.ts'
-import { openState } from '#state/state.ts'
 import { errorsOf } from '../../errors-of.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 import { leafRequest, notBefore } from '../../pki/samples.ts'
+import { sampleSession } from '../../session/sample-session.ts'
 
 let dir: string
 let store: PkiStore
@@ -89,13 +88,7 @@ function session() {
   const notes: string[] = []
   const emit = (event: RunEvent) => void ('message' in event && notes.push(event.message))
   const all = { ...of, pki: { dir } }
-  return {
-    notes,
-    cluster: all,
-    state: openState(all),
-    emit,
-    signal: new AbortController().signal,
-  } as unknown as Session & { notes: string[] }
+  return { notes, ...sampleSession({ cluster: all, emit }) }
 }
 
 test('forgets only the host with the given address if it no longer exists', async () => {

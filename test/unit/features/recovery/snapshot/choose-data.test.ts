@@ -6,8 +6,8 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import type { RunEvent } from '#engine/events.ts'
 import { copiesIn } from '#features/past/backups/copies.ts'
 import { chooseData, type DataChoice } from '#features/recovery/snapshot/choose-data.ts'
-import type { Session } from '#session/session.ts'
 import { cluster } from '../../../observe/samples.ts'
+import { sampleSession } from '../../../session/sample-session.ts'
 import { temporaryFolder } from '../../../steps/local-script.ts'
 
 // The copies are empty files.
@@ -43,7 +43,7 @@ async function chosen(files: Record<string, string>, choice: Partial<DataChoice>
   const state = { openPki: () => Promise.resolve(undefined) }
   const session = { cluster: of, state, connections: new Map(), emit, signal: new AbortController().signal }
   const given = { moment: undefined, journal: true, copies: copiesIn(directory), ...choice }
-  const result = await chooseData(session as unknown as Session, given).then(
+  const result = await chooseData(sampleSession(session), given).then(
     ({ backup: { clusterId, revision }, replay }) => `${clusterId} ${replay?.revision ?? revision}`,
     (error: { next: string[] }) => error.next.join('\n'),
   )
@@ -74,8 +74,8 @@ test.each<[string, Record<string, string>, Partial<DataChoice>, RegExp]>([
 test.each([{}, { name: `${timeOf(1)}-node1` }, { clusterId: 'aa' }])(
   'a backup on a host that cannot be reached is unknown, not missing: %j',
   async (choice) => {
-    const connections = new Map([['node1', { kind: 'unreachable', error: new Error('no route to the host') }]])
-    const session = { cluster: of, connections, emit: () => {} } as unknown as Session
+    const connections = new Map([['node1', { kind: 'unreachable', error: new Error('no route to the host') } as const]])
+    const session = sampleSession({ cluster: of, connections, emit: () => {} })
     await expect(chooseData(session, { moment: undefined, journal: true, ...choice })).rejects.toMatchObject({
       code: 'backups-unknown',
       answered: 'node1: no route to the host',
