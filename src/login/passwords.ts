@@ -33,7 +33,7 @@ export async function declaredPassword({
   }
 }
 
-/** Reads the file of one host. Like a snapshot, it passes beside sudo, which may record all other output. */
+/** Reads the file of one host. The content bypasses the output of sudo, which sudo may record. */
 export async function keptPassword(
   { cluster, connections, signal }: Omit<PasswordSources, 'reveal'>,
   name: string,

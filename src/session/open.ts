@@ -82,7 +82,7 @@ export async function openCluster<T>(
   }
 }
 
-/** The same for a command that stores nothing: `work` begins with the newest state, and the connections end with it. */
+/** Opens the cluster for a command that stores nothing: fetches the newest state, calls `work`, and disconnects. */
 export async function withFetched<T>(
   written: Cluster,
   connecting: Connecting,

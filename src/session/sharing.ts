@@ -72,7 +72,7 @@ export async function sharerOf({ state }: Cluster): Promise<SharesState | undefi
     ?.sharesState?.()
 }
 
-/** For the fetch of a command whose JSON has no notes. */
+/** Turns notes into warnings, so that a command whose JSON has no notes still reports a fetched state. */
 export function notesAsWarnings(emit: Emit): Emit {
   return (event) => emit(event.type === 'note' ? { type: 'warning', message: event.message } : event)
 }

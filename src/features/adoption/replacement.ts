@@ -3,6 +3,7 @@ import { suggest, words } from '#base/suggest.ts'
 import type { Node } from '#inventory/model.ts'
 import { endpoints, wished } from '#inventory/move.ts'
 import type { CommonOptions } from '#session/options.ts'
+import type { Session } from '#session/session.ts'
 import { askForConsent, type ConsentOptions } from './differences/consent.ts'
 import { accessOption, compareMembers, futurePki, widerSockets } from './differences/differences.ts'
 import type { FoundMembers } from './during-adoption.ts'
@@ -15,7 +16,12 @@ import { pairsOf } from './survey/found-members.ts'
  * clients than the running members do.
  */
 export async function confirmReplacement(
-  { session, etcds, observed, store }: FoundMembers,
+  {
+    session,
+    etcds,
+    observed,
+    store,
+  }: Omit<FoundMembers, 'session'> & { session: Pick<Session, 'cluster' | 'emit' | 'ask'> },
   name: string,
   options: ConsentOptions & CommonOptions & { with?: string },
 ): Promise<void> {

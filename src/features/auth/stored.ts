@@ -21,7 +21,7 @@ export const storedState = storedFile(
     /** A restored cluster has another ID, and the passwords of its snapshot. */
     clusterId: z.string().optional(),
     /**
-     * The revision of the users after the last change with authentication on. It shows if a survivor has missed that.
+     * The revision of the users after the last change with authentication on. A member with a lower one is outdated.
      */
     lastChange: z.object({ clusterId: z.string().regex(/^\d*$/), revision: z.number() }).optional(),
     /** The salted hashes of the passwords that were set. A hash is empty while its password is being changed. */

@@ -62,7 +62,7 @@ export async function deliverCertificates(
     failed.push(...(await recordCommands({ ...contextOf(session), connections }, plan.unrecorded)))
     return { unread: plan.unread, failures: failed, notReloaded: skipped }
   })
-  // A machine whose host key is refused has answered.
+  // A refused host key counts as a failure, not as an unreachable machine.
   const isFatal = (error: DeployError): boolean =>
     failsOn === 'failures' ? failures.includes(error) || error.exitCode === exitCode.refused : failsOn === 'all'
   const [fatal, warnings] = split([...failures, ...unread], (error) => isFatal(error) && !isExcused(error))

@@ -21,7 +21,7 @@ export interface DeliveryStatus {
   differs: string | null
 }
 
-/** The machines are read before it is known which of the two verdicts applies. */
+/** Has both `due` and `dueByLifetime`, because the machines are read before it is known which expiry rule applies. */
 export type FoundDelivery = DeliveryStatus & { dueByLifetime?: boolean }
 
 interface Json {

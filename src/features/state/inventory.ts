@@ -56,7 +56,7 @@ export function signerIn(value: WrittenInventory['value']): SignerOptions | unde
   return (value as Partial<Inventory>).tls?.signer
 }
 
-/** Only the certificates travel, whatever else the file has, and however it is encoded. */
+/** Returns only the certificates of the file, as PEM, because it may also contain a private key. */
 export function caIn(path: string): string | undefined {
   try {
     const { certificate, chain } = readIssuingCa(path)

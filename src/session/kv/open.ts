@@ -69,7 +69,7 @@ async function readAccess({ cluster, signal }: Context, host: Host): Promise<Acc
   if (node === undefined) throw new TypeError(`${host.name} is no node`)
   const script = { text: readAccessScript, args: memberAccess(clusterOn(cluster, node), node) }
   const chunks: Buffer[] = []
-  // This output passes beside sudo, which may record all other output.
+  // These secrets bypass the output of sudo, which sudo may record.
   const stdoutTo = (chunk: Uint8Array): void => void chunks.push(Buffer.from(chunk))
   const what = 'read how to reach the member'
   const { code, stderr } = await runScript(host, script, { what, signal, timeoutMs: 30_000, stdoutTo })

@@ -23,7 +23,7 @@ export function beginOperation(
   return { ...operation, since: new Date().toISOString(), controller, told: [], ...(suspended && { suspended }) }
 }
 
-/** For `Operation.suspend`. */
+/** An `Operation.suspend` that suspends every operation whose traits allow it. */
 export function suspendIfPossible(other: OperationRecord): OperationRecord | 'in the way' {
   return traitsOf(other).isSuspendable === true ? other : 'in the way'
 }

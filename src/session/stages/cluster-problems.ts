@@ -59,7 +59,7 @@ export function clusterProblems(
     ...(may === 'restart' ? writtenProblems(cluster, observed) : quotaProblems(cluster, observed)).filter((problem) =>
       concerns(problem, on),
     ),
-    // A member that joins gets new data.
+    // The old data of a joining member is no problem, as it gets new data from the leader.
     ...checkCopiedData(cluster, observed).filter((problem) => problem.error.host !== joins && concerns(problem, on)),
     ...(may === 'change some' && isFormed ? startProblems(cluster, change, observed) : []),
     ...(may === 'form' && !isFormed ? archivedData(cluster, change, observed) : []),

@@ -219,7 +219,7 @@ export class EtcdProvider implements ClusterProvider {
   }
 }
 
-/** Opens a provider for the cluster of the session. Without other wishes, the change is the one of `up`. */
+/** Opens a provider for the cluster of the session. By default, it prepares and checks what `up` does. */
 export async function openProvider(session: Session, change: ProviderWishes = {}): Promise<EtcdProvider> {
   const { cluster, emit, signal, on } = session
   const options: ProviderOptions = {

@@ -21,7 +21,7 @@ export async function refuseEarly(
   await locks.release()
 }
 
-/** The same without the locks, for a command that has found nothing to change. */
+/** Works like `refuseEarly` but takes no locks, for a command that has found nothing to change. */
 export async function refuseMismatch(
   session: Session,
   observed: ObservedState | undefined,

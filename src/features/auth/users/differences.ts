@@ -94,7 +94,7 @@ function ofUser(
   const grants = roles
     .filter((role) => stored?.includes(role) !== true)
     .map((role) => request(`give the role ${role} to ${user}`, 'missing', ['user', 'grant-role', '--', user, role]))
-  // Further roles of root change nothing.
+  // root may do everything already, so its further roles are ignored.
   const surplus = user === root ? [] : (stored ?? []).filter((role) => !roles.includes(role))
   const change = stored === undefined ? undefined : passwordChange(user, password)
   return {

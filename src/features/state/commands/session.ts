@@ -19,7 +19,7 @@ export function withStateSession(
   })
 }
 
-/** Holds the locks of the hosts and the turn of the controller, and reads under them which state each host has. */
+/** Locks the hosts and the local copy of the state, and then reads which state each host has. */
 export function withStateLocked<T>(
   session: Session,
   { local, shelves, replica }: Parts,

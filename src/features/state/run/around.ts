@@ -41,7 +41,7 @@ export async function around(session: Session, { command, options }: SharedRun, 
     if (session.signal.aborted || error instanceof Reopen) throw error
     if (error !== keeper.obstacle) await keeper.finish(false).catch(() => {})
     if (error !== keeper.obstacle && keeper.obstacle !== undefined) warnOfObstacle(session, keeper.obstacle)
-    // After a change, the local file is the applied one.
+    // Once the run has changed a host, its inventory counts as applied, and is no longer outdated.
     if (session.changed.size === 0) replaceOldAdvice(keeper.inventory.standing, error)
     throw error
   } finally {

@@ -128,7 +128,7 @@ export class Keeper implements Sharing, LockKeeper {
     return this.#checkpoint(true)
   }
 
-  /** A failure here would hide that of the run. `finish` tries again. */
+  /** Ignores errors, as they would hide the run's own error. `finish` stores the state again. */
   async beforeRelease(): Promise<void> {
     if (!this.session.signal.aborted) await this.#checkpoint(false).catch(() => {})
     this.#locked = []

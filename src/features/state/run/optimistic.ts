@@ -7,7 +7,7 @@ import type { Parts } from './parts.ts'
 /**
  * Runs `work` on the local state at once, and reads the ID on each host together with its first probe. So a run that is
  * up to date needs no further round trip. If a host has another state, `work` is aborted before it has used any answer
- * of that host, or done more than probing.
+ * of that host, or done more than probing. `shared noop` in the benchmark measures what this gains.
  */
 export async function ifUpToDate(
   session: Session,

@@ -18,7 +18,7 @@ export class RunInventory {
   #standing: Standing
   /** What this run records if it applies an inventory. */
   #inventory: WrittenInventory
-  /** The inventory becomes the applied one: with the next change of a host, or in any case. */
+  /** When to record the inventory as applied: at the next change of a host, or even if no host changes. */
   #records: 'with a change' | 'always' | undefined
   #mayUndo = false
 
@@ -73,7 +73,7 @@ export class RunInventory {
   async editApplied(change: FileEdit): Promise<Cluster | undefined> {
     const { outdated, conduct } = this.#standing
     if (outdated === undefined || conduct === 'own') return undefined
-    // Other commands only propose an edit, which a later `up` must find in the file.
+    // Only a command that applies its own edit may edit the applied values. Other edits must be in the file for `up`.
     if (conduct !== 'applied' || commandTraits(this.#command).kind === 'reads')
       throw updateFirst(outdated, this.cluster.file)
     const { appliedWith, editedValues } = await import('../standing/edit-applied.ts')
