@@ -20,9 +20,25 @@ export function sbomOfBundle(fileName: string): Plugin {
   return {
     name: 'list of the software',
     generateBundle(_, bundle) {
-      this.emitFile({ type: 'asset', fileName, source: sbomText(bundledPackages(bundle).map(npmComponent)) })
+      const components = bundledPackages(bundle).map(npmComponent)
+      this.emitFile({ type: 'asset', fileName, source: sbomText(components) })
+      for (const [name, content] of Object.entries(auditProject(components)))
+        this.emitFile({ type: 'asset', fileName: `audit/${name}`, source: JSON.stringify(content, undefined, 2) })
     },
   }
+}
+
+/** `npm audit` cannot look into a bundle. So each installation has a project that depends on exactly its libraries. */
+function auditProject(components: readonly Component[]): Record<string, object> {
+  const dependencies: Record<string, string> = {}
+  const packages: Record<string, object> = { '': { dependencies } }
+  for (const { name, version } of components) {
+    // A second version of a library needs an alias.
+    const alias = Object.hasOwn(dependencies, name) ? `${name}-${version}` : name
+    dependencies[alias] = alias === name ? version : `npm:${name}@${version}`
+    packages[`node_modules/${alias}`] = { name, version }
+  }
+  return { 'package.json': { private: true, dependencies }, 'package-lock.json': { lockfileVersion: 3, packages } }
 }
 
 /** Contains no time, and a serial number that follows from the content, so that equal sources become equal packages. */

@@ -28,17 +28,30 @@ function messageFor(root: CommandUnknownOpts, group: CommandUnknownOpts, word: s
   ].join('\n')
 }
 
-/** Commands that people know from etcdctl, and ours for the same purpose. */
-const ofEtcdctl = new Map([
-  ['compact', 'space'],
-  ['defrag', 'space'],
-  ['downgrade', 'upgrade'],
-])
+/** What people type because they know it from etcdctl or other tools, and our commands for that purpose. */
+const usualWords: readonly [typed: RegExp, meant: string][] = [
+  [/^(compact|defrag)$/, 'space'],
+  [/^downgrade$/, 'upgrade'],
+  [/^backup (run|start|create|save)$/, 'backup now'],
+  [/^backup status$/, 'backup list'],
+  [/^backup (get|download)$/, 'backup fetch'],
+  [/^snapshot (run|start|create|now)$/, 'snapshot save'],
+  [/^snapshot list$/, 'backup list'],
+  [/^certs (renew|rotate)$/, 'rotate-certs'],
+  [/^certs (check|status)$/, 'certs list'],
+  [/^member status$/, 'member list'],
+  [/^member delete$/, 'member remove'],
+  [/^auth status$/, 'auth list'],
+  [/^keys (history|logs)$/, 'keys log'],
+]
 
 /** Finds commands of this name in other groups, or else the most similar name, first in this group and then in all. */
 function suggestions(root: CommandUnknownOpts, group: CommandUnknownOpts, word: string): CommandUnknownOpts[] {
   const all = callable(root)
-  const elsewhere = all.filter((command) => command.name() === (ofEtcdctl.get(word) ?? word))
+  const typed = `${wholeName(group)} ${word}`.slice(root.name().length + 1)
+  const [, meant] = usualWords.find(([pattern]) => pattern.test(typed)) ?? []
+  if (meant !== undefined) return all.filter((command) => wholeName(command) === `${root.name()} ${meant}`)
+  const elsewhere = all.filter((command) => command.name() === word)
   if (elsewhere.length > 0) return elsewhere
   for (const candidates of [group.commands, all]) {
     const names = candidates.map((command) => command.name())

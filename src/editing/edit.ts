@@ -21,7 +21,10 @@ type FileOutcome = { kind: 'edited'; cluster: Cluster } | { kind: 'computed' }
 export type InventoryOutcome = FileOutcome | { kind: 'nothing' }
 
 /** What an edit of the inventory needs of the session. */
-export type Editing = Pick<Session, 'cluster' | 'emit' | 'ask' | 'sharing'>
+export interface Editing extends Pick<Session, 'cluster' | 'emit' | 'ask' | 'sharing'> {
+  /** What the command does to the cluster after the edit, if the same answer allows that too. */
+  purpose?: string
+}
 
 export async function editInventoryFile(
   session: Editing,
@@ -43,17 +46,18 @@ export async function editInventoryFile(
  * prints the edit that the user must make.
  */
 export async function changeInventoryFile(
-  { cluster: { file }, emit, ask, sharing }: Editing,
+  { cluster: { file }, emit, ask, sharing, purpose }: Editing,
   change: FileEdit,
 ): Promise<FileOutcome> {
   const applied = await sharing?.editApplied(change)
   if (applied !== undefined) return { kind: 'edited', cluster: applied }
   const path = realpathSync(file)
   const before = readFileSync(path)
+  const question = `Edit ${file} as shown${purpose === undefined ? '' : `, and ${purpose}`}?`
   const propose = async (text: string): Promise<void> => {
     const message = change.isConfirmed === true ? `edit ${file}` : `proposed edit of ${file}`
     emit({ type: 'note', message, diff: unifiedDiff(file, decodeText(before, path), text) })
-    if (change.isConfirmed !== true && !(await ask.confirm(`Edit ${file} as shown?`, '--yes'))) throw notConfirmed()
+    if (change.isConfirmed !== true && !(await ask.confirm(question, '--yes'))) throw notConfirmed()
   }
   const edited = await tryEdit(path, before, change, propose)
   if ('why' in edited) {

@@ -24,6 +24,8 @@ export function summaryLines(code: number, summary: RunSummary, colors: Colors):
 function heading(code: number, hasChanged: boolean, time: string, colors: Colors): string {
   if (code === exitCode.interrupted) return `${colors.yellow('◼')} ${colors.bold('Interrupted')} after ${time}.`
   if (code === exitCode.refused) return `${colors.red('✖')} ${colors.bold('Refused')} after ${time}`
+  if (code === exitCode.differs && hasChanged)
+    return `${colors.yellow('!')} ${colors.bold('Done')} in ${time}, but the warnings need your attention`
   if (code === exitCode.differs) return `${colors.yellow('±')} ${colors.bold('Differences found')} in ${time}`
   if (code !== exitCode.done) return `${colors.red('✖')} ${colors.bold('Failed')} after ${time}`
   if (!hasChanged) return `${colors.green('✔')} ${colors.bold('Nothing to change')}, checked in ${time}`

@@ -196,7 +196,8 @@ function planOf(
     },
     snapshot: recovers ? undefined : { of: members },
     editInventory: async (keep) => {
-      const edited = await editMoves(session, moves, () => keep())
+      const purpose = `move ${moves.map(({ node, to }) => `${node} to ${placeIn(to)}`).join(', ')}`
+      const edited = await editMoves({ ...session, purpose }, moves, () => keep())
       const message = `${cluster.file} does not have the new addresses yet`
       return {
         cluster: edited.cluster,

@@ -3,13 +3,16 @@ import type { Command } from '@commander-js/extra-typings'
 import type { ExitCode } from '#base/errors.ts'
 import { withHostOptions } from '#session/command-options.ts'
 import { declareCommand, declareParent } from '#session/declare-command.ts'
+import { restoreHelp } from './restore-help.ts'
 
 export function addBackup(root: Command, end: (code: ExitCode) => void): void {
   const backup = declareParent(root, 'backup', {
     group: 'Operate',
     place: 110,
     summary: 'list, start and fetch the backups on the hosts',
-  }).description('work with the backups that the hosts save by themselves')
+  })
+    .description('work with the backups that the hosts save by themselves')
+    .addHelpText('after', restoreHelp)
 
   const list = declareCommand(backup, 'list', { kind: 'reads' })
   withHostOptions(list, ['backup list', 'backup list -i prod.ts --json'])

@@ -17,7 +17,7 @@ import { colorsOf } from '#ui/colors.ts'
 import { jsonText } from '#ui/json.ts'
 import { table } from '#ui/table.ts'
 import { cleanLine } from '#ui/text.ts'
-import { bytesText } from '#ui/units.ts'
+import { countText, bytesText } from '#ui/units.ts'
 
 /** The output of `backup list --json`. */
 export interface BackupsJson {
@@ -97,6 +97,8 @@ function remarksOn(backup: BackupJson): string[] {
   return [
     ...doubtsAbout(backup).map(({ error }) => error.message),
     ...(isFutureDated ? [`${name} has a date in the future`] : []),
-    ...(drop === null ? [] : [`${name} is the last backup before a drop from ${keys} to ${drop.keys} keys${kept}`]),
+    ...(drop === null
+      ? []
+      : [`${name} is the last backup before a drop from ${keys} to ${countText(drop.keys, 'key')}${kept}`]),
   ]
 }

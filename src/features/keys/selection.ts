@@ -5,7 +5,7 @@ import { words, type Suggestion } from '#base/suggest.ts'
 import { prefixRange } from '#etcd/kv/model.ts'
 import { neededMoment, wantedOf, type Keys, type MomentOptions, type Search, type Wanted } from '#features/past/api.ts'
 import { keyFromText, keyText } from './key-text.ts'
-import { keyAt, namespaceKeys, rootArguments, usualRoot } from './kubernetes/layout.ts'
+import { keyAt, namespaceKeys, namespaceName, rootArguments, usualRoot } from './kubernetes/layout.ts'
 
 /** The keys that a command is about. */
 export interface Selection extends Keys {
@@ -37,7 +37,7 @@ export function selectionOf(text: string, { exact, namespace, etcdPrefix = usual
         'give a prefix or --namespace, not both',
         'the prefix of kube-apiserver belongs in --etcd-prefix',
       )
-    if (!/^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/.test(namespace))
+    if (!namespaceName.test(namespace))
       throw usageError(
         `--namespace needs a name of small letters, digits and hyphens, not ${JSON.stringify(namespace.slice(0, 70))}`,
       )

@@ -169,8 +169,9 @@ async function editInventory(
 ): Promise<Pick<EditedInventory, 'open'>> {
   const { cluster, ask } = session
   const node = cluster.nodes.find(({ name }) => name === target.name)
+  const editing = { ...session, purpose: `remove ${target.name} from the cluster permanently` }
   // `--abort` restores the node from the recorded lines.
-  if (node !== undefined && (await removeFromInventory(session, [node], (edit) => keep({ edit }))) === 'edited')
+  if (node !== undefined && (await removeFromInventory(editing, [node], (edit) => keep({ edit }))) === 'edited')
     return {}
   const isMember = !isRemoved(target.id, observed)
   if ((own === undefined || wasClaimed === true) && isMember) {

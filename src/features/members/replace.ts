@@ -111,7 +111,10 @@ function planOf(session: Session, options: ReplaceOptions, name: string, found: 
       if (!(await ask.confirm(`${serves}. Replace it anyway?`, '--yes'))) throw notConfirmed()
     },
     snapshot: { of: amongMembers(session, name, observed), without: name },
-    editInventory: async (keep) => ({ cluster: moved((await editMoves(session, moves, () => keep())).cluster, moves) }),
+    editInventory: async (keep) => {
+      const purpose = `replace ${name}: remove its member from the cluster permanently, then add a new one at ${moves[0]?.to.peer.address}`
+      return { cluster: moved((await editMoves({ ...session, purpose }, moves, () => keep())).cluster, moves) }
+    },
     run: async (edited, about) =>
       replaceAndDisarm(edited, options, await replacementStages(record), { name, observed, about }),
     report: async (edited) => {

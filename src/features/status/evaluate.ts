@@ -128,16 +128,20 @@ function quorumStatus(
   judged: readonly { member: MemberReading; verdict: Judged }[],
   recorded: readonly string[] = [],
 ): QuorumStatus {
-  const shown = judged
-    .filter(({ member: { listKnown, entry, node, status, isNoMemberYet } }) =>
-      listKnown ? entry?.isLearner === false : node !== undefined && !isNoMemberYet && status?.isLearner !== true,
-    )
-    .map(({ member, verdict }): Voter => ({ name: member.name, health: votes(verdict) ? 'healthy' : 'unknown' }))
+  const voting = judged.filter(({ member: { listKnown, entry, node, status, isNoMemberYet } }) =>
+    listKnown ? entry?.isLearner === false : node !== undefined && !isNoMemberYet && status?.isLearner !== true,
+  )
+  const shown = voting.map(({ member, verdict }): Voter => ({
+    name: member.name,
+    health: votes(verdict) ? 'healthy' : 'unknown',
+  }))
   const leftOut = recorded.filter((name) => !judged.some(({ member }) => member.name === name))
   const voters = [...shown, ...leftOut.map((name): Voter => ({ name, health: 'unknown' }))]
+  const unknown = voting.filter(({ verdict }) => verdict.health === 'unreachable').length + leftOut.length
   return {
     voters: voters.length,
     healthy: voters.filter(({ health }) => health === 'healthy').length,
+    ...(unknown > 0 && { unknown }),
     needed: quorumOf(voters.length),
     survives: failuresSurvived(voters),
   }

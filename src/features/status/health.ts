@@ -3,6 +3,7 @@ import { basename } from 'node:path/posix'
 import { DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { isLeaderless } from '#observe/members.ts'
+import { countText } from '#ui/units.ts'
 import type { MemberReading } from './member-reading.ts'
 import type { Health } from './model.ts'
 
@@ -61,7 +62,7 @@ function serves({ host, elsewhere, status, clusterAlarmed, entry }: MemberReadin
 function judgeHost(host: NonNullable<MemberReading['host']>, { status }: MemberReading): Verdict {
   const { unit, process, etcd, formerUnit, found } = host
   if (found !== undefined) return { health: 'unhealthy', trouble: mainLine(etcd?.trouble ?? '') }
-  const restarts = unit.restarts > 0 ? `, restarted ${unit.restarts} times` : ''
+  const restarts = unit.restarts > 0 ? `, restarted ${countText(unit.restarts, 'time')}` : ''
   // After an edit of `service.name`, the member may still run under its old service name.
   if (!unit.loaded && formerUnit !== undefined)
     return {

@@ -81,7 +81,10 @@ export interface SectionsJson {
 
 export interface QuorumStatus {
   voters: number
+  /** The voters that were observed to be healthy. */
   healthy: number
+  /** The voters that could not be reached, and may be healthy too. `survives` counts them as failed. Absent if 0. */
+  unknown?: number
   /** The votes that a write needs. */
   needed: number
   /** The number of voters that can fail before writes stop. If negative, that many are already missing. */

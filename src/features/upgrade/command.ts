@@ -193,7 +193,8 @@ function planOf(
           type: 'note',
           message: 'the cluster has keys of the v2 API, which etcd 3.4 serves only with enable-v2',
         })
-      const { cluster, isEdited } = await editRelease(session, way.to, { beforeWriting: () => keep(), enablesV2 })
+      const editing = { ...session, purpose: `restart the members with etcd ${way.to}` }
+      const { cluster, isEdited } = await editRelease(editing, way.to, { beforeWriting: () => keep(), enablesV2 })
       const message = `${cluster.file} does not have the new release yet`
       return { cluster, ...(!isEdited && { open: { message, next: 'edit it, then run:' } }) }
     },

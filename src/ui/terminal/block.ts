@@ -17,7 +17,8 @@ export interface Line extends Span {
   id: string
   title: string
   detail: string
-  outcome: 'running' | 'done' | 'failed'
+  /** `partial`: some hosts were not reached. They may be known to be dead; otherwise an error follows. */
+  outcome: 'running' | 'done' | 'partial' | 'failed'
   rows: Row[]
   progress?: Progress
 }

@@ -1,6 +1,6 @@
 import type { Colors } from '../colors.ts'
 import { cleanLine, cut, pad, widthOf } from '../text.ts'
-import type { Block, Row } from './block.ts'
+import type { Block, Line, Row } from './block.ts'
 
 export interface Piece {
   text: string
@@ -49,13 +49,15 @@ export function piece(text: string, style?: keyof Colors): Piece {
 
 const spinner = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏']
 
-export function mark(outcome: Block['outcome'] | Row['outcome'], draw: Draw): Piece {
+export function mark(outcome: Block['outcome'] | Line['outcome'] | Row['outcome'], draw: Draw): Piece {
   switch (outcome) {
     case 'reached':
     case 'done':
       return { text: '✔', style: 'green' }
     case 'failed':
       return { text: '✖', style: 'red' }
+    case 'partial':
+      return { text: '!', style: 'yellow' }
     case 'paused':
       return { text: '◼', style: 'yellow' }
     case 'waiting':

@@ -108,7 +108,7 @@ function endObservation(block: Block, hosts: { host: string; reached: boolean }[
   const isFirst = block.stage === undefined && block.lines[0] === observation
   observation.title = 'Hosts read'
   observation.detail = lost.length === 0 ? hosts.map(({ host }) => host).join(', ') : `not reached: ${lost.join(', ')}`
-  end(observation, lost.length === 0 ? 'done' : 'failed', nowMs)
+  end(observation, lost.length === 0 ? 'done' : 'partial', nowMs)
   if (!isFirst && lost.length === 0) block.lines.splice(block.lines.indexOf(observation), 1)
 }
 
@@ -121,7 +121,7 @@ function findChange(block: Block, id: string) {
   return undefined
 }
 
-function end(ended: Line | undefined, outcome: 'done' | 'failed', nowMs: number): void {
+function end(ended: Line | undefined, outcome: Line['outcome'], nowMs: number): void {
   if (ended === undefined) return
   ended.outcome = outcome
   ended.endedAtMs = nowMs

@@ -76,7 +76,7 @@ test.each(cases([], ['3.4.23', '3.5.16', '3.7.4']))(
     }
     const put = await testedAfter('etcdctl put a 1 && etcdctl put b 2 && etcdctl compact --physical 3')
     expect(put).toContain('2 keys, revision 3; compared all keys and values')
-    expect(await testedAfter('etcdctl del b && etcdctl compact --physical 4')).toContain(', 1 keys')
+    expect(await testedAfter('etcdctl del b && etcdctl compact --physical 4')).toContain(', 1 key,')
     site.remove()
   },
 )

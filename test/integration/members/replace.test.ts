@@ -62,6 +62,8 @@ test('member replace --with moves a member from a dead host to another one, and 
     await untilHealthy(async () => (await onHost(host, health)).code === 0)
   }
   const { address } = labHost('node4')
+  const asked = await site.run(['member replace', 'node3', '--with', address, '--no-snapshot'])
+  expect([asked.code, problemText(asked)]).toEqual([3, expect.stringMatching(`replace node3.*${address}`)])
   await replaceUnderLoad('node3', '--with', address, '--yes')
   expect(await hostOutput('node1', 'etcdctl member list')).toContain(`https://${address}:2380`)
   await expectIntact(site, hosts, ['node1', 'node2', 'node4'])

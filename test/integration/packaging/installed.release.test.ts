@@ -110,8 +110,11 @@ test('the npm package installs the command and its man page', async ({ skip }) =
   await expectUpHere(join(prefix, 'bin/etcd-deploy'))
 })
 
-test('npm builds and installs the last commit from a Git URL', { timeout: 600_000 }, async () => {
-  const project = join(folder, 'project')
+test.each([
+  ['in a project', [], 'node_modules/.bin'],
+  ['globally', ['--global', '--prefix', join(folder, 'globally')], 'bin'],
+])('npm builds the last commit from a Git URL, and installs it %s', { timeout: 600_000 }, async (how, flags, bin) => {
+  const project = join(folder, how)
   mkdirSync(project)
   writeFileSync(join(project, 'package.json'), '{}')
   const commit = (await mustRun('git', ['rev-parse', 'HEAD'], { cwd: repository })).trim()
@@ -121,8 +124,8 @@ test('npm builds and installs the last commit from a Git URL', { timeout: 600_00
     .filter((each) => !each.includes('node_modules'))
     .join(':')
   const url = `git+${pathToFileURL(repository).href}#${commit}`
-  await mustRun('npm', ['install', '--prefer-offline', url], { cwd: project, env: { PATH } })
-  await expectUpHere(join(project, 'node_modules/.bin/etcd-deploy'))
+  await mustRun('npm', ['install', '--prefer-offline', ...flags, url], { cwd: project, env: { PATH } })
+  await expectUpHere(join(project, bin, 'etcd-deploy'))
 })
 
 test('the tar.gz runs where it was unpacked', async ({ skip }) => {

@@ -57,3 +57,12 @@ test.each(all.filter(({ name }) => commandTraits(name).needs !== 'nothing'))(
     for (const option of taken) expect(help).toContain(option)
   },
 )
+
+test.each(['backup', 'snapshot'])('the help of %s names every command that restores', (word) => {
+  const [help] = program('0.0.0', () => {})
+    .commands.filter((each) => each.name() === word)
+    .map(helpOf)
+  const restoring = all.filter(({ name }) => /restore|recover/.test(name))
+  expect(restoring).not.toEqual([])
+  for (const { name } of restoring) expect(help).toContain(name)
+})

@@ -36,6 +36,10 @@ test.each([
   ['cert list --help', 'cert', 'etcd-deploy certs', 'etcd-deploy'],
   ['defrag', 'defrag', 'etcd-deploy space', 'etcd-deploy'],
   ['downgrade 3.5.36', 'downgrade', 'etcd-deploy upgrade', 'etcd-deploy'],
+  ['backup run', 'run', 'etcd-deploy backup now', 'etcd-deploy backup'],
+  ['backup start', 'start', 'etcd-deploy backup now', 'etcd-deploy backup'],
+  ['keys history', 'history', 'etcd-deploy keys log', 'etcd-deploy keys'],
+  ['certs renew', 'renew', 'etcd-deploy rotate-certs', 'etcd-deploy certs'],
   ['revok', 'revok', 'etcd-deploy certs revoke', 'etcd-deploy'],
 ])('suggests a command for "%s"', async (line, word, suggested, group) => {
   expect(await stderrLines(line)).toEqual([

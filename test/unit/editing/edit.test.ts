@@ -194,7 +194,7 @@ test.each([
   forbid()
   const at = (path: string): string => JSON.stringify(new URL(`../../../src/${path}`, import.meta.url).href)
   const script = `
-    const { editInventoryFile } = await import(${at('session/inventory/edit.ts')})
+    const { editInventoryFile } = await import(${at('editing/edit.ts')})
     const { loadInventory } = await import(${at('inventory/load.ts')})
     const cluster = await loadInventory(${JSON.stringify(file)})
     const told = []

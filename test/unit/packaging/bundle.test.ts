@@ -1,12 +1,17 @@
 import { execFile } from 'node:child_process'
+import { once } from 'node:events'
 import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { isBuiltin } from 'node:module'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { createGunzip } from 'node:zlib'
 
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 
 import type { Component } from '../../../packaging/sbom.ts'
 
@@ -66,6 +71,32 @@ test('the SBOM lists the same packages as the licences, with their versions', ()
   expect(new Set(components.map(({ name, version }) => `${name} ${version}`))).toEqual(new Set(licensed))
   expect(components.map(({ purl }) => purl)).toContainEqual(expect.stringMatching(/^pkg:npm\/%40peculiar\/x509@\d/))
   expect(serialNumber).toMatch(/^urn:uuid:[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/)
+})
+
+test('npm run audit asks the registry about exactly the libraries of the SBOM', { timeout: 60_000 }, async () => {
+  let asked: Record<string, string[]> = {}
+  const registry = createServer((request, response) => {
+    void json(request.pipe(createGunzip())).then((body) => {
+      asked = body as typeof asked
+      response.end('{}')
+    })
+  })
+  await once(registry.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void registry.close())
+  const url = `http://127.0.0.1:${(registry.address() as AddressInfo).port}`
+  const flags = [`--registry=${url}`, '--noproxy=127.0.0.1', '--no-update-notifier', '--no-offline']
+  await run('npm', ['run', 'audit', ...flags, '--', ...flags], { cwd: installed })
+  const sbom = readFileSync(join(installed, 'dist/bundle/sbom.cdx.json'), 'utf8')
+  const { components } = JSON.parse(sbom) as { components: Component[] }
+  const audited = Object.entries(asked).flatMap(([name, versions]) => versions.map((each) => `${name} ${each}`))
+  expect(new Set(audited)).toEqual(new Set(components.map(({ name, version }) => `${name} ${version}`)))
+})
+
+test('an error names the manual in this installation', async () => {
+  const args = [join(installed, 'bin/etcd-deploy.js'), 'adopt', '--convert', '--state', 'yes']
+  await expect(run(process.execPath, args, { cwd: tmpdir() })).rejects.toMatchObject({
+    stderr: expect.stringContaining(join(installed, 'docs/')),
+  })
 })
 
 test('the licences of the dependencies are beside the bundle', () => {

@@ -25,6 +25,7 @@ test.each([
   [0, { pausedAfter: 'both CAs are trusted' }, '◼ Paused after 0.8 s: the next stage waits for you', []],
   [1, { unreachable: ['node3'] }, '✖ Failed after 0.8 s', ['1 host unreachable: node3']],
   [3, {}, '✖ Refused after 0.8 s', []],
+  [4, { changed: ['node1'] }, '! Done in 0.8 s, but the warnings need your attention', ['1 host changed: node1']],
   [4, {}, '± Differences found in 0.8 s', []],
   [130, {}, '◼ Interrupted after 0.8 s.', []],
 ])('the summary for exit code %d', (code, facts, heading, rest) => {

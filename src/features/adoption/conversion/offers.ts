@@ -7,6 +7,7 @@ import type { Script } from '#host/host.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { Session } from '#session/session.ts'
+import { countText } from '#ui/units.ts'
 
 /** Keeps apt from removing the previous etcd's packages, as a purge deletes data. Returns false if the user refuses. */
 export async function holdPackages(session: Session, packages: readonly string[]): Promise<boolean> {
@@ -26,7 +27,7 @@ export async function renewApiserverClient(
   observed: ObservedState,
 ): Promise<boolean> {
   const { cluster } = session
-  const question = `Renew the client certificate of kube-apiserver for ${cluster.tls.leafDays} days? kubeadm no longer does it.`
+  const question = `Renew the client certificate of kube-apiserver for ${countText(cluster.tls.leafDays, 'day')}? kubeadm no longer does it.`
   if (!store.canIssue || !(await agrees(session, question))) return false
   const times = { before: undefined, ...issueTimes(observed, Date.now(), cluster.tls.leafDays) }
   const request = clientRequest(cluster, apiserverClient, { cn: 'kube-apiserver-etcd-client' }, times)

@@ -70,7 +70,8 @@ save() {
   sync "$folder/$new.info"
   mv "$part" "$folder/$new.db"
   sync "$folder"
-  echo "saved $folder/$new.db: revision $revision, ${keys:-unknown} keys, $size bytes, from ${from#*=}$verdict${v2:+; $v2_remark}"
+  if [ "$keys" = 1 ]; then plural=''; else plural=s; fi
+  echo "saved $folder/$new.db: revision $revision, ${keys:-unknown} key$plural, $size bytes, from ${from#*=}$verdict${v2:+; $v2_remark}"
   remove_old "$folder"
   sync "$folder"
   protect_member "$kib"

@@ -102,5 +102,6 @@ restore "$file" || blame 'it cannot be restored'
 start $((800 + patience)) || blame 'etcd does not start with it'
 compare
 record "${file%.db}" "tested=$(utc now)" all_keys=compared ${i_failed:+failed=}
-echo "tested ${file##*/}: restored in $seconds s, ${keys:-0} keys, revision $revision; compared all keys and values${i_v2:+; $v2_remark}"
+if [ "${keys:-0}" = 1 ]; then plural=''; else plural=s; fi
+echo "tested ${file##*/}: restored in $seconds s, ${keys:-0} key$plural, revision $revision; compared all keys and values${i_v2:+; $v2_remark}"
 if [ "$folder" ] && [ "${journal_every:-}" ]; then test_journal "$folder"; fi

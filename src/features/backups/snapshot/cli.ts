@@ -3,13 +3,16 @@ import type { Command } from '@commander-js/extra-typings'
 import type { ExitCode } from '#base/errors.ts'
 import { helped, skipHashCheck, withHostOptions } from '#session/command-options.ts'
 import { declareCommand, declareParent } from '#session/declare-command.ts'
+import { restoreHelp } from '../restore-help.ts'
 
 export function addSnapshot(root: Command, end: (code: ExitCode) => void): void {
   const snapshot = declareParent(root, 'snapshot', {
     group: 'Emergencies',
     place: 20,
     summary: 'save, verify and restore snapshots',
-  }).description('save, verify and restore snapshots')
+  })
+    .description('save, verify and restore snapshots')
+    .addHelpText('after', restoreHelp)
 
   const save = declareCommand(snapshot, 'save', { kind: 'reads', connectMs: 5000 })
   withHostOptions(save, ['snapshot save backup.db', 'snapshot save - | age -r KEY >etcd.age'])

@@ -3,7 +3,7 @@ import { warningOn, type Problem } from '#engine/problem.ts'
 import { listingWarnings, readBackupHosts, type ListedHost } from '#features/past/api.ts'
 import type { Backup } from '#inventory/model.ts'
 import type { Session } from '#session/session.ts'
-import { bytesText } from '#ui/units.ts'
+import { countText, bytesText } from '#ui/units.ts'
 
 /** For `plan` and `check`: compares the backups that `keep` asks for with the disk of each host. */
 export async function checkBackupSpace(
@@ -27,7 +27,7 @@ export function keepProblems({ keep, directory }: Backup, listed: ListedHost): P
   const beside = isShared ? ` beside the ${bytesText(reserveBytes)} that stay free for etcd` : ''
   return [
     warningOn(listed.host, {
-      message: `backup.keep asks for up to ${count} backups of ${bytesText(databaseBytes)}, but ${directory} has room for ${fitting}${beside}${journalText(listed)}`,
+      message: `backup.keep asks for up to ${countText(count, 'backup')} of ${bytesText(databaseBytes)}, but ${directory} has room for ${fitting}${beside}${journalText(listed)}`,
       next: moreRoom(),
     }),
   ]

@@ -17,6 +17,7 @@ import { daysOption } from './options.ts'
 
 export interface ListOptions extends CommonOptions {
   all?: true
+  wide?: true
   maxDays?: string
   /** Reads only `pki/`, and connects to no host. */
   local?: true
@@ -57,7 +58,12 @@ async function list(
     const lines = notSeen.map(
       ({ host, what, why }) => `${colors.dim('–')} ${host}: could not read ${what}: ${cleanLine(why)}`,
     )
-    const text = listText(entries, due, { now, colors, columns: stdout.columns ?? Infinity })
+    const text = listText(entries, due, {
+      now,
+      colors,
+      columns: stdout.columns ?? Infinity,
+      isWide: options.wide === true,
+    })
     answer([text, ...lines, ''].join('\n'))
   }
   return due.length > 0 ? exitCode.differs : exitCode.done
@@ -67,6 +73,7 @@ interface Shown {
   now: Date
   colors: Colors
   columns: number
+  isWide: boolean
 }
 
 /** In a pipe, each certificate is one line, for grep. The names come last, as a long list would widen every line. */
@@ -74,14 +81,14 @@ const columns = [
   { title: 'certificate' },
   { title: 'state' },
   { title: 'CA', align: 'right' as const },
-  { title: 'subject' },
-  { title: 'key' },
-  { title: 'valid from' },
+  { title: 'subject', isDetail: true },
+  { title: 'key', isDetail: true },
+  { title: 'valid from', isDetail: true },
   { title: 'until' },
   { title: 'days left', align: 'right' as const },
-  { title: 'serial' },
+  { title: 'serial', isDetail: true },
   { title: 'on hosts' },
-  { title: 'names' },
+  { title: 'names', isDetail: true },
 ]
 
 function listText(entries: readonly CertificateEntry[], due: readonly CertificateEntry[], shown: Shown): string {
@@ -90,7 +97,9 @@ function listText(entries: readonly CertificateEntry[], due: readonly Certificat
   const mismatches = entries.flatMap((entry) =>
     entry.mismatches.map((line) => `${colors.yellow('!')} ${cleanLine(`${titleOf(entry)}: ${line}`)}`),
   )
-  return [table(columns, rows, { colors, maxWidth: shown.columns }), ...mismatches].join('\n')
+  const isShown = (_: unknown, index: number): boolean => shown.isWide || columns[index]?.isDetail !== true
+  const cells = rows.map((each) => each.filter(isShown))
+  return [table(columns.filter(isShown), cells, { colors, maxWidth: shown.columns }), ...mismatches].join('\n')
 }
 
 function row(entry: CertificateEntry, due: boolean, { now, colors }: Shown): Cell[] {

@@ -9,6 +9,8 @@ import { keyText } from '../key-text.ts'
 /** The default of kube-apiserver's `--etcd-prefix`. A root begins and ends with a slash. */
 export const usualRoot = '/registry/'
 
+export const namespaceName = /^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/
+
 export interface Place {
   /** Such as `secrets`, `services/specs` or `example.com/databases`. */
   resource: string

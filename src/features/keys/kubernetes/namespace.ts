@@ -7,6 +7,7 @@ import { readLog, usualRevisions } from '../log/read.ts'
 import type { KeySearch, Target } from '../selection.ts'
 import { deletionsIn, namespaceEvents, type NamespaceEvent } from './deletions.ts'
 import { keyAt } from './layout.ts'
+import { mistypedAdvice } from './mistyped.ts'
 import { storedObject } from './stored.ts'
 
 export async function findTarget(search: KeySearch, target: Target): Promise<Past> {
@@ -57,11 +58,13 @@ async function beforeDeletion(search: KeySearch, namespace: string): Promise<Pas
   const state = await presentState(search, namespace)
   if (state === 'active' || state === 'encrypted') throw await existsError(search, namespace)
   let [upTo, spans] = [Infinity, 0]
-  for await (const { events, unknownTo } of searchBack(search, namespace, member.revision)) {
+  let advice: string | undefined
+  for await (const { events, ofAll, unknownTo } of searchBack(search, namespace, member.revision)) {
+    advice = events.length === 0 ? await mistypedAdvice(search, namespace, ofAll) : undefined
     if (spans++ === 0 && events.length === 0)
       session.emit({
         type: 'note',
-        message: `no recent change is of the namespace ${namespace}, so all older data is searched; check its name and --etcd-prefix meanwhile`,
+        message: `no recent change is of the namespace ${namespace}, so all older data is searched; ${advice ?? checkName}`,
         lines: [],
       })
     // The namespace is gone, so its latest deletion is among the unknown revisions.
@@ -84,11 +87,13 @@ async function beforeDeletion(search: KeySearch, namespace: string): Promise<Pas
     })
     return past
   }
-  return lastSaved(search, namespace, upTo)
+  return lastSaved(search, namespace, upTo, advice)
 }
 
+const checkName = "check the name, and add kube-apiserver's --etcd-prefix if it has one"
+
 /** Tries each backup, the newest first, with as much of the journal as continues it. */
-async function lastSaved(search: KeySearch, namespace: string, upTo: number): Promise<Past> {
+async function lastSaved(search: KeySearch, namespace: string, upTo: number, advice = checkName): Promise<Past> {
   const timeline = await search.member.timeline()
   const tried = new Set<number>()
   for (const { backups, journal } of timeline.line)
@@ -117,10 +122,7 @@ async function lastSaved(search: KeySearch, namespace: string, upTo: number): Pr
   throw new DeployError({
     code: 'namespace-not-found',
     message: `neither etcd's history nor a backup or the journal has the namespace ${namespace} before a deletion${timeline.doubt}`,
-    next: [
-      "check the name, and add kube-apiserver's --etcd-prefix if it has one",
-      'if you have a snapshot, add --from FILE',
-    ],
+    next: [advice, 'if you have a snapshot, add --from FILE'],
   })
 }
 
@@ -147,38 +149,48 @@ function momentNeeded({ args }: KeySearch, why: string, next: readonly string[])
   })
 }
 
-/** This only serves advice, so it searches a single span, and gives up if the search fails. */
+/** The advice for a namespace that had no keys at the chosen moment, if its name seems wrong. */
+export async function adviceOnName(search: KeySearch, namespace: string): Promise<string | undefined> {
+  return mistypedAdvice(search, namespace, (await searchOnce(search, namespace, search.member.revision))?.ofAll ?? [])
+}
+
 async function revisionBeforeMark(search: KeySearch, namespace: string, to: number): Promise<number | undefined> {
+  const latest = deletionsIn((await searchOnce(search, namespace, to))?.events ?? []).at(-1)
+  return latest?.state === 'marked' ? latest.revision - 1 : undefined
+}
+
+/** This only serves advice, so it searches a single span, and gives up if the search fails. */
+async function searchOnce(search: KeySearch, namespace: string, to: number): Promise<Searched | undefined> {
   if (to > search.member.revision) return undefined
   try {
-    const { value } = await searchBack(search, namespace, to).next()
-    const latest = deletionsIn(value?.events ?? []).at(-1)
-    return latest?.state === 'marked' ? latest.revision - 1 : undefined
+    return (await searchBack(search, namespace, to).next()).value
   } catch (error) {
     if (search.session.signal.aborted || !(error instanceof DeployError)) throw error
     return undefined
   }
 }
 
-/**
- * Reads ever longer and earlier spans. After each, yields all events of the namespace so far, and the last revision
- * that no source has.
- */
-async function* searchBack(
-  search: KeySearch,
-  namespace: string,
-  newest: number,
-): AsyncGenerator<{ events: NamespaceEvent[]; unknownTo: number }, undefined> {
+interface Searched {
+  events: NamespaceEvent[]
+  /** The events of all namespaces. */
+  ofAll: NamespaceEvent[]
+  /** The last revision that no source has. */
+  unknownTo: number
+}
+
+/** Reads ever longer and earlier spans. After each, yields all that it has found so far. */
+async function* searchBack(search: KeySearch, namespace: string, newest: number): AsyncGenerator<Searched, undefined> {
   const timeline = await search.member.timeline()
-  const events: NamespaceEvent[] = []
+  const ofAll: NamespaceEvent[] = []
   let unknownTo = 0
   for (let [to, count] = [newest, usualRevisions]; to > 1; count *= 2) {
     const span = timeline.lastRevisions(count, to)
     const missing = await readLog(search, span, (all) => {
-      events.push(...namespaceEvents(all).filter((each) => each.root === search.root && each.namespace === namespace))
+      for (const event of namespaceEvents(all)) ofAll.push(event)
     })
     unknownTo ||= missing.at(-1)?.to ?? 0
-    yield { events: events.toSorted((a, b) => a.revision - b.revision), unknownTo }
+    const events = ofAll.filter((each) => each.root === search.root && each.namespace === namespace)
+    yield { ofAll, events: events.toSorted((a, b) => a.revision - b.revision), unknownTo }
     to = span.from - 1
   }
   return undefined

@@ -10,6 +10,7 @@ import { keyText } from '../key-text.ts'
 import { deletionsIn, namespaceEvents, type NamespaceEvent } from '../kubernetes/deletions.ts'
 import { kubernetesObject } from '../kubernetes/label.ts'
 import { keyAt, placeOf } from '../kubernetes/layout.ts'
+import { mistypedAdvice } from '../kubernetes/mistyped.ts'
 import { withMember } from '../member.ts'
 import { limitOf, selectionOf, type Selection, type SelectionOptions } from '../selection.ts'
 import { changesIn, largeKeys, mostTelling, withBursts, type Change } from './changes.ts'
@@ -37,7 +38,7 @@ export function keysLog(text: string, options: LogOptions): Promise<ExitCode> {
 }
 
 async function logOf(search: LogSearch, since: Moment | undefined, limit: number): Promise<KeysLogJson> {
-  const { session, member, prefix } = search
+  const { session, member, prefix, namespace } = search
   const timeline = await member.timeline()
   // Revision 1 is the empty cluster.
   const [from, to] = [Math.max(2, await firstRevision(search, since)), member.revision]
@@ -48,6 +49,11 @@ async function logOf(search: LogSearch, since: Moment | undefined, limit: number
   })
   if (missing.length > 0 && timeline.present.journal.notAsked.length > 0)
     session.emit({ type: 'warning', message: `the journal may have the compacted revisions${timeline.doubt}` })
+  const advice = changes.length === 0 && namespace && (await mistypedAdvice(search, namespace, ofNamespaces))
+  if (advice) {
+    const message = `there is no namespace ${namespace}, neither now nor in the searched revisions`
+    session.emit({ type: 'warning', message, next: [advice] })
+  }
   const deletions = deletionMarks(search, ofNamespaces, changes)
   const marking = new Set(deletions.map((mark) => mark.from))
   const all = withBursts(

@@ -6,7 +6,7 @@ import { eraOf, readPresent, reportTimeOf, sourceText, type Past } from '#featur
 import { keyText } from '../key-text.ts'
 import { arranged } from '../kubernetes/arrange.ts'
 import { keyAt } from '../kubernetes/layout.ts'
-import { findTarget, refuseMarked } from '../kubernetes/namespace.ts'
+import { adviceOnName, findTarget, refuseMarked } from '../kubernetes/namespace.ts'
 import type { KeySearch, Selection, Target } from '../selection.ts'
 import { nothingLeftOut } from './left-out.ts'
 import { Preview } from './preview.ts'
@@ -86,10 +86,12 @@ async function checkedPast(search: KeySearch, target: Target, { prune }: Restore
   if (target.kind === 'revision') await reportTimeOf(session, eraOf(await member.timeline(), target), target.revision)
   if (past.spool.index.keys.size > 0) return past
   const what = namespace === undefined ? 'the prefix, in which * is no wildcard' : 'the namespace, --etcd-prefix'
+  const advice = namespace && (await adviceOnName(search, namespace))
   const facts = {
     code: 'key-not-found',
     message: `no such key existed at ${sourceText(past.source)}`,
     next: [
+      ...(advice ? [advice] : []),
       past.gap === undefined
         ? `check ${what}, and the moment, which must be before the deletion`
         : `keys that were created during ${past.gap} are only in later backups: ${suggest`backup list`}`,

@@ -45,9 +45,9 @@ const allColumns: readonly ClusterColumn[] = [
   { title: 'DRIFT', cell: driftCell },
 ]
 
-function healthyCell({ quorum: { healthy, voters, survives } }: ClusterStatus, colors: Colors): Cell {
+function healthyCell({ quorum: { healthy, unknown, voters, survives } }: ClusterStatus, colors: Colors): Cell {
   const style = healthy === voters ? colors.green : survives < 0 ? colors.red : colors.yellow
-  return { text: `${healthy}/${voters}`, style }
+  return { text: `${unknown === voters ? '?' : healthy}/${voters}`, style }
 }
 
 /** Shows the largest database: all members hold the same data. */

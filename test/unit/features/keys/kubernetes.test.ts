@@ -197,6 +197,18 @@ describe.skipIf(someReleases.length === 0)('the keys of Kubernetes in a real etc
     await expect(plan()).rejects.toMatchObject({ code: 'namespace-not-found' })
   })
 
+  test('a mistyped name gets the nearest namespace, deleted or present', async () => {
+    const revision = String(await deleteAll())
+    await put('namespaces/billing', 'Namespace')
+    const hint = (text: string) => ({ next: expect.arrayContaining([expect.stringContaining(text)]) })
+    await expect(plan({ namespace: 'shpo' })).rejects.toMatchObject(hint('--namespace shop?'))
+    await expect(plan({ namespace: 'shpo', revision })).rejects.toMatchObject(hint('--namespace shop?'))
+    await put('configmaps/billing/a', 'ConfigMap')
+    await etcd.etcdctl('compact', String((await kv.head()).revision))
+    await expect(plan({ namespace: 'biling' })).rejects.toMatchObject(hint('--namespace billing?'))
+    await expect(plan({ etcdPrefix: '/other' })).rejects.toMatchObject(hint('--etcd-prefix'))
+  })
+
   test('an undo does not delete a part of a namespace that is in use', async () => {
     await put('configmaps/shop/a', 'ConfigMap')
     await deleteKeys(kv, root)

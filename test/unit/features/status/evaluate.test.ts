@@ -127,7 +127,7 @@ describe('an unreachable host', () => {
     expect(statusOf(of).members.map(({ health, id }) => [health, id])).toEqual(
       Array.from({ length: 3 }, () => ['unreachable', null]),
     )
-    expect(statusOf(of).quorum).toEqual({ voters: 3, healthy: 0, needed: 2, survives: -2 })
+    expect(statusOf(of).quorum).toEqual({ voters: 3, healthy: 0, unknown: 3, needed: 2, survives: -2 })
   })
 })
 
@@ -145,7 +145,7 @@ describe('differences between the member list and the inventory', () => {
     expect(member(of, 'node3').health).toBe('absent')
     expect(member(of, 'old')).toMatchObject({ inInventory: false, health: 'unreachable', id: 'd4' })
     // The voters are node1, node2 and the unlisted member, but not node3.
-    expect(statusOf(of).quorum).toEqual({ voters: 3, healthy: 2, needed: 2, survives: 0 })
+    expect(statusOf(of).quorum).toEqual({ voters: 3, healthy: 2, unknown: 1, needed: 2, survives: 0 })
   })
 
   test('a learner is healthy if it has a leader, but does not count as a voter', () => {

@@ -79,7 +79,7 @@ describe('outside of stages', () => {
   test('unreachable hosts remain visible', () => {
     at(0, { type: 'observe-begin', hosts: nodes })
     at(900, read('node2', 'node3'))
-    expect(texts()).toEqual(['✖ Hosts read  not reached: node2, node3 | 0.9 s'])
+    expect(texts()).toEqual(['! Hosts read  not reached: node2, node3 | 0.9 s'])
   })
 
   test('a download shows its bytes and the remaining time', () => {

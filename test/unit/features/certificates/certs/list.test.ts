@@ -175,7 +175,7 @@ describe('comparison of pki/, disks and served certificates', () => {
 describe('certs list', () => {
   test('prints a table, and exits with 4 if a certificate is due', async () => {
     await issue('app', 'client', 20)
-    const told = await at.certs('list', '--local')
+    const told = await at.certs('list', '--local', '--wide')
     expect(told).toMatchObject({ code: 0, stderr: '' })
     expect(told.stdout).toMatch(/^app client +current +1 +O=Example, CN=app +ecdsa-p256 .* 19 /m)
     expect((await at.certs('list', '--local', '--max-days', '19')).code).toBe(0)
@@ -183,9 +183,16 @@ describe('certs list', () => {
     expect((await at.certs('list', '--local', '--max-days', 'soon')).code).toBe(2)
   })
 
+  test('without --wide, the table fits in 80 columns', async () => {
+    await issue('app', 'client', 20)
+    const { stdout } = await at.certs('list', '--local')
+    expect(stdout).toMatch(/^app client +current +1 +[\d-]{10} +19$/m)
+    expect(stdout).not.toMatch(/.{81}/)
+  })
+
   test('in a pipe, each certificate is one line, and long names do not widen other lines', async () => {
     await issue('app', 'client', 20)
-    const lines = (await at.certs('list', '--local')).stdout.trimEnd().split('\n')
+    const lines = (await at.certs('list', '--local', '--wide')).stdout.trimEnd().split('\n')
     expect(lines).toHaveLength(3)
     const [ca = '', app = ''] = lines.slice(1)
     expect(app).toMatch(/ node1 localhost 127\.0\.0\.1 ::1$/)
