@@ -62,6 +62,9 @@ await build({
     dir: process.argv[2] ?? 'dist/bundle',
     format: 'esm',
     cleanDir: true,
+    // One character beyond ASCII makes V8 hold a whole chunk as UTF-16, which slows the start.
+    charset: 'ascii',
+    comments: false,
     chunkFileNames: 'chunks/[name]-[hash].js',
     // Finding and linking a file costs more than its size. So what most commands need is in one file, with all that it imports.
     codeSplitting: {
