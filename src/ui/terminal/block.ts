@@ -9,6 +9,8 @@ export interface Block {
   endedAtMs?: number
   lines: Line[]
   remarks: Remark[]
+  /** The hosts that the view has shown as not reached, also in earlier blocks. */
+  lost: Set<string>
 }
 
 /** A part of the run: an observation, a task on the controller, or a wave of changes with a row for each host. */
@@ -49,7 +51,14 @@ interface Span {
 }
 
 export function newBlock(nowMs: number, stage?: string): Block {
-  return { outcome: 'running', startedAtMs: nowMs, lines: [], remarks: [], ...(stage === undefined ? {} : { stage }) }
+  return {
+    outcome: 'running',
+    startedAtMs: nowMs,
+    lines: [],
+    remarks: [],
+    lost: new Set(),
+    ...(stage === undefined ? {} : { stage }),
+  }
 }
 
 export function isEmpty({ stage, lines, remarks }: Block): boolean {

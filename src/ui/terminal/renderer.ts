@@ -53,7 +53,7 @@ export function terminalRenderer({ stream, other, colors }: Terminal): Renderer 
 
   function finishBlock(next: Block): void {
     const finished = block
-    block = next
+    block = { ...next, lost: finished.lost }
     if (!isEmpty(finished)) print(picture(finished, true))
   }
 

@@ -100,7 +100,7 @@ function updateProgress(block: Block, event: Extract<RunEvent, { type: 'progress
   }
 }
 
-/** Removes the line of a successful observation, except for the first one of a run, which is the preflight. */
+/** Keeps the line only for a host that is newly lost, or if it is a successful preflight. */
 function endObservation(block: Block, hosts: { host: string; reached: boolean }[], nowMs: number): void {
   const observation = block.lines.findLast(({ kind, outcome }) => kind === 'observation' && outcome === 'running')
   if (observation === undefined) return
@@ -109,7 +109,11 @@ function endObservation(block: Block, hosts: { host: string; reached: boolean }[
   observation.title = 'Hosts read'
   observation.detail = lost.length === 0 ? hosts.map(({ host }) => host).join(', ') : `not reached: ${lost.join(', ')}`
   end(observation, lost.length === 0 ? 'done' : 'partial', nowMs)
-  if (!isFirst && lost.length === 0) block.lines.splice(block.lines.indexOf(observation), 1)
+  const isKept = lost.length === 0 ? isFirst : lost.some((host) => !block.lost.has(host))
+  for (const { host, reached } of hosts)
+    if (reached) block.lost.delete(host)
+    else block.lost.add(host)
+  if (!isKept) block.lines.splice(block.lines.indexOf(observation), 1)
 }
 
 function findChange(block: Block, id: string) {

@@ -82,6 +82,14 @@ describe('outside of stages', () => {
     expect(texts()).toEqual(['! Hosts read  not reached: node2, node3 | 0.9 s'])
   })
 
+  test('an unreachable host is shown once, and again only if it has answered meanwhile', () => {
+    const counts = [['node3'], ['node3'], [], ['node3']].map((lost) => {
+      at(0, { type: 'observe-begin', hosts: nodes }, read(...lost))
+      return seen().length
+    })
+    expect(counts).toEqual([1, 1, 1, 2])
+  })
+
   test('a download shows its bytes and the remaining time', () => {
     at(0, { type: 'task-begin', id: 'd', what: 'Download etcd' })
     at(100, { type: 'progress', id: 'd', host: '', what: 'Download etcd', done: 0, total: 20 * MiB, unit: 'bytes' })
