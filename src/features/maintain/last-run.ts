@@ -9,7 +9,7 @@ import type { Cluster } from '#inventory/model.ts'
 import { parseJson, values as is } from '#observe/parse/values.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { contextOf, type Session } from '#session/session.ts'
-import { dayS, overdueAfterS } from './interval.ts'
+import { dayS } from './interval.ts'
 
 export interface LastRun {
   /** When it ended, RFC 3339. */
@@ -31,8 +31,6 @@ export interface Schedule {
 export interface RunRecord {
   lastRun: LastRun
   schedule: Schedule | null
-  /** While there is no schedule: the time of the run without a terminal that may have been its first. */
-  unattendedSince?: string | undefined
 }
 
 /** A host that was away has an older record, and a new member has none. */
@@ -50,23 +48,14 @@ function rankOf({ lastRun, schedule }: RunRecord): number {
   return isAhead ? 0 : Date.parse(lastRun.time)
 }
 
-/**
- * A run by a person leaves the schedule as it is, and any other continues it. But people also work without a terminal,
- * as through ssh. So without `--every`, a nightly schedule is assumed only once such a run recurs on the next day.
- */
+/** A run by a person leaves the schedule as it is. Any other counts as scheduled: by default as before, or nightly. */
 export function nextRecord(
   before: RunRecord | undefined,
   { result, everyS, isByHand }: { result: LastRun['result']; everyS: number | undefined; isByHand: boolean },
 ): RunRecord {
   const run = { time: new Date().toISOString(), controller: hostname() }
   const lastRun = { ...run, administrator: administrator(), result }
-  if (isByHand && everyS === undefined) return { schedule: null, ...before, lastRun }
-  if (everyS === undefined && !before?.schedule) {
-    const since = before?.unattendedSince ?? run.time
-    const ageS = (Date.parse(run.time) - Date.parse(since)) / 1000
-    if (ageS < 0 || ageS > overdueAfterS(dayS)) return { lastRun, schedule: null, unattendedSince: run.time }
-    if (ageS < dayS / 2) return { lastRun, schedule: null, unattendedSince: since }
-  }
+  if (isByHand && everyS === undefined) return { lastRun, schedule: before?.schedule ?? null }
   return { lastRun, schedule: { ...run, everySeconds: everyS ?? before?.schedule?.everySeconds ?? dayS } }
 }
 
@@ -98,5 +87,4 @@ const run = { time: is.time, controller: is.text.transform(plainWord) }
 const recordSchema = is.object({
   lastRun: is.object({ ...run, administrator: is.text, result: is.literal(['done', 'attention', 'locked', 'failed']) }),
   schedule: is.object({ ...run, everySeconds: is.count.positive().max(36_500 * dayS) }).nullable(),
-  unattendedSince: is.time.optional(),
 })

@@ -35,19 +35,9 @@ test('a person does not hide a stopped schedule, and a job without --every count
   const before = { ...nextRecord(undefined, { ...run, isByHand: true }), schedule }
   expect(nextRecord(undefined, { ...run, isByHand: true }).schedule).toBeNull()
   expect(nextRecord(before, { ...run, isByHand: true }).schedule).toEqual(schedule)
+  expect(nextRecord(undefined, { ...run, isByHand: false }).schedule?.everySeconds).toBe(86_400)
   const { lastRun, schedule: next } = nextRecord(before, { ...run, isByHand: false })
   expect(next).toMatchObject({ time: lastRun.time, everySeconds: 3600 })
-})
-
-test('without --every, only a run that recurs on the next day begins a schedule', () => {
-  const run = { result: 'done', everyS: undefined, isByHand: false } as const
-  const first = nextRecord(undefined, run)
-  expect(first).toMatchObject({ schedule: null, unattendedSince: first.lastRun.time })
-  expect(nextRecord(first, { ...run, isByHand: true }).unattendedSince).toBe(first.unattendedSince)
-  const after = (hours: number) =>
-    nextRecord({ ...first, unattendedSince: new Date(Date.now() - hours * 3_600_000).toISOString() }, run)
-  expect([1, 24, 240].map((hours) => after(hours).schedule?.everySeconds)).toEqual([undefined, 86_400, undefined])
-  expect(nextRecord(undefined, { ...run, everyS: 60 }).schedule?.everySeconds).toBe(60)
 })
 
 describe('the texts of a schedule', () => {
