@@ -41,7 +41,7 @@ function formatOf(
 function pkcs7(file: string, flags: string): { is: string; next: string } {
   return {
     is: 'a PKCS#7 file (P7B)',
-    next: `openssl pkcs7${flags} -print_certs -in ${file} -out ca.crt, then --cert ca.crt`,
+    next: `openssl pkcs7${flags} -print_certs -in ${file} -out ca.crt, then --ca-cert ca.crt`,
   }
 }
 

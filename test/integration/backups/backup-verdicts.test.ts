@@ -40,7 +40,7 @@ test.for(versions)('all keys of etcd %s are compared, also with leases', async (
   ] as const) {
     await hostOutput('node1', commands)
     await expectSaved('node1')
-    const compared = new RegExp(`, ${keys} keys, .*compared all keys and values`)
+    const compared = new RegExp(`, ${keys} keys?, .*compared all keys and values`)
     expect(await timerTest()).toMatch(compared)
     const run = await site.run(['snapshot test', await fetchNewest(site)])
     expect(notesOf(run), run.stdout).toMatch(compared)

@@ -68,7 +68,7 @@ function bySerial(store: PkiStore, target: string): IssuedLeaf[] | string {
   const close = nearest(target, [...new Set(store.issued.map(({ name }) => name))])
   throw usageError(
     `no certificate has the name or serial ${target}`,
-    close === undefined ? `to list all certificates: ${suggest`certs list --all`}` : `did you mean ${close}?`,
+    close === undefined ? `to list all certificates: ${suggest`certs list --all --wide`}` : `did you mean ${close}?`,
   )
 }
 
@@ -78,7 +78,7 @@ function refuseOwn(store: PkiStore, leaves: readonly IssuedLeaf[]): void {
   if (!leaves.some(({ serial }) => inUse.includes(serial))) return
   throw refusedError({
     message: `etcdctl on the hosts uses the certificate ${ownClient}`,
-    next: `to replace it first: ${suggest`rotate-certs --only client`}; then revoke the old one by its serial`,
+    next: `to replace it first: ${suggest`rotate-certs --only client`}; then revoke the old one by its serial, from: ${suggest`certs list --all --wide`}`,
   })
 }
 
