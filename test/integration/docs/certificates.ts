@@ -33,7 +33,7 @@ export function certificates(site: Site, reader: Reader): Record<string, Followe
         },
         'etcd-deploy certs export backup --format p12 --out backup.p12': {
           before: () => writeFileSync(join(folder, 'p12.pass'), 'a password\n', { mode: 0o600 }),
-          typed: (command) => `${command} --password-file p12.pass`,
+          typed: (command) => `${command} --password file:p12.pass`,
         },
         'etcd-deploy certs export apiserver --format secret | kubectl apply -n kube-system -f -': {
           // The lab has no Kubernetes.
@@ -43,13 +43,14 @@ export function certificates(site: Site, reader: Reader): Record<string, Followe
         'etcd-deploy certs revoke 4B9FA98B9AAD42CBFB76B5B0CA33346B': {
           typed: async (command) => command.replace(/\S+$/, await serialOf(reader, 'job')),
         },
-        'etcd-deploy certs import-ca --cert /etc/kubernetes/pki/etcd/ca.crt --key /etc/kubernetes/pki/etcd/ca.key': {
-          before: async () => {
-            mkdirSync(foreign)
-            await opensslCa(foreign)
+        'etcd-deploy certs import-ca --ca-cert /etc/kubernetes/pki/etcd/ca.crt --ca-key /etc/kubernetes/pki/etcd/ca.key':
+          {
+            before: async () => {
+              mkdirSync(foreign)
+              await opensslCa(foreign)
+            },
           },
-        },
-        'etcd-deploy certs import-ca --p12 ca.p12 --passphrase-file ca.pass --crl ca.crl': {
+        'etcd-deploy certs import-ca --p12 ca.p12 --passphrase file:ca.pass --crl ca.crl': {
           before: () => foreignBundle(site, another),
           typed: (command) => `cd another && ${command}`,
         },

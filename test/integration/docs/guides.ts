@@ -87,7 +87,7 @@ export function guides(site: Site, reader: Reader): Record<string, Followed> {
             await hostOutput('node1', 'mkdir -p /etc/kubernetes/pki')
           },
         },
-        'etcd-deploy certs import-ca --cert ca.pem --key ca-key.pem': {
+        'etcd-deploy certs import-ca --ca-cert ca.pem --ca-key ca-key.pem': {
           before: async () => {
             mkdirSync(join(folder, 'made'))
             const { cert, key } = await opensslCa(join(folder, 'made'))

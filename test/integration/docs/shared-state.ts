@@ -16,7 +16,7 @@ export function sharedState(site: Site): Record<string, Followed> {
       steps: {
         'etcd-deploy state passphrase --generate': { typed: (command) => `${command} >passphrase` },
         'etcd-deploy up': [{ ...withPassphrase, before: () => withoutState(site) }, withPassphrase],
-        'etcd-deploy state fetch deploy@10.0.0.1 --key ~/.ssh/id_ed25519': {
+        'etcd-deploy state fetch deploy@10.0.0.1 --ssh-key ~/.ssh/id_ed25519': {
           typed: (command) => `mkdir new && cd new && ETCD_STATE_PASSPHRASE=$(cat ../passphrase) ${command}`,
           after: ({ stderr }) => expect(stderr).toContain('fetched the shared state 1'),
         },
