@@ -4,7 +4,7 @@ import type { Figure } from './median.ts'
 import { linkText, type Measured } from './situation.ts'
 import type { Steps } from './steps.ts'
 import { isPlain, verdicts, type Results } from './targets.ts'
-import type { Tool, Work } from './tools.ts'
+import type { Work } from './tools.ts'
 
 export interface Report extends Results {
   date: string
@@ -22,6 +22,7 @@ export function reportText(report: Report): string {
     ...section('Seconds: median (least–most)', secondsTable(measured)),
     ...section('Targets', verdictTable(report)),
     ...section('Cost on the controller, and bytes to and from each host', costTable(measured)),
+    ...section('Processes and threads started on one host', processesTable(measured)),
     ...section('Phases of an `up` for a new cluster', phasesTable(measured, 'fresh')),
     ...section('Phases of an `up` without changes', phasesTable(measured, 'noop')),
     ...section('Phases of `rotate-certs`', phasesTable(measured, 'rotate')),
@@ -41,22 +42,26 @@ function section(title: string, text: string | undefined): string[] {
 }
 
 export function secondsTable(measured: readonly Measured[]): string | undefined {
+  return tableByTool(measured, ({ seconds }) => figureText(seconds))
+}
+
+function processesTable(measured: readonly Measured[]): string | undefined {
+  const counted = measured.filter(({ rttMs, processes }) => rttMs === 0 && processes !== undefined)
+  return tableByTool(counted, ({ processes }) => numberText(processes, 0))
+}
+
+function tableByTool(measured: readonly Measured[], textOf: (measured: Measured) => string): string | undefined {
   if (measured.length === 0) return undefined
   const tools = [...new Set(measured.map(({ tool }) => tool))]
-  const rows = Map.groupBy(measured, placeText)
-  return markdownTable(
-    ['work', ...tools],
-    [...rows].map(([place, same]) => [place, ...tools.map((tool) => secondsText(same, tool))]),
-  )
+  const rows = [...Map.groupBy(measured, placeText)].map(([place, same]) => {
+    const texts = new Map(same.map((each) => [each.tool, textOf(each)]))
+    return [place, ...tools.map((tool) => texts.get(tool) ?? '–')]
+  })
+  return markdownTable(['work', ...tools], rows)
 }
 
 function placeText(measured: Measured): string {
   return `${measured.work}, ${measured.hosts} hosts, ${linkText(measured)}`
-}
-
-function secondsText(same: readonly Measured[], tool: Tool): string {
-  const seconds = same.find((each) => each.tool === tool)?.seconds
-  return seconds === undefined ? '–' : figureText(seconds)
 }
 
 function figureText({ median, least, most }: Figure): string {

@@ -23,7 +23,7 @@ Of [the other tools](../bench/peers), \`shell\` is a script that works in parall
 \`ansible\` uses forks, pipelining and no facts.
 
 - **fresh** leads from bare hosts to a healthy cluster with mutual TLS.
-- **noop** repeats that command with nothing to change; \`shell\` only logs in.
+- **noop** repeats that command with nothing to change; \`shell\` only logs in. **shared noop**, if measured, is the same with shared state.
 - **status** is one \`etcdctl endpoint status --cluster\` for \`shell\`.
 - **rotate** renews all certificates, without a restart.
 - **restart** restarts one member at a time.
