@@ -21,11 +21,11 @@ export function refuse(
 export async function refuseUnlessAllowed(ask: Pick<Ask, 'confirm'>, { error, allowedBy }: Problem): Promise<void> {
   if (allowedBy === undefined) throw error
   const { message, host, tried, answered, next } = error
-  const isAllowed = await ask.confirm(`${message} (${answered})`, allowedBy).catch((unasked: unknown) => {
-    if (!(unasked instanceof DeployError) || unasked.code !== 'input-needed') throw unasked
+  const isAllowed = await ask.confirm(`${message} (${answered})`, allowedBy).catch((failure: unknown) => {
+    if (!(failure instanceof DeployError) || failure.code !== 'input-needed') throw failure
     // The reader needs the reason first, while scripts rely on the code of a question without a terminal.
-    const flag = next.some((line) => line.includes(allowedBy)) ? [] : unasked.next
-    throw refusedError({ code: unasked.code, message, host, tried, answered, next: [...next, ...flag] })
+    const flag = next.some((line) => line.includes(allowedBy)) ? [] : failure.next
+    throw refusedError({ code: failure.code, message, host, tried, answered, next: [...next, ...flag] })
   })
   if (!isAllowed) throw error
 }

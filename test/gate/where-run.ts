@@ -25,10 +25,6 @@ export async function machineLines(): Promise<string[]> {
   ]
 }
 
-export function minuteNow(): string {
-  return `${new Date().toISOString().slice(0, 16).replace('T', ' ')} UTC`
-}
-
 async function outputOf(program: string, args: string[]): Promise<string> {
   const { code, stdout } = await run(program, args)
   return code === 0 ? stdout.trim() : 'unknown'
