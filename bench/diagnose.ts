@@ -14,6 +14,13 @@ import { measure, type Cost } from './measure.ts'
 const [rounds = 3] = process.argv.slice(2).map(Number)
 const limit = { seconds: 30, memoryMB: 300, rise: 0.2 }
 
+interface Write {
+  /** Nothing else runs before and after, so their difference is the noise of the machine. */
+  phase: 'warm-up' | 'before' | 'during' | 'after'
+  second: number
+  tookMs: number
+}
+
 const [since = '', until = ''] = await writeJournal()
 const site = await newCluster(members, { tls: { clients } })
 const scene = new Scene(site)
@@ -23,37 +30,43 @@ try {
   for (const host of members)
     await mustRun('sh', ['-c', copy, 'sh', labHost('node4').container, labHost(host).container], { timeoutMs: 600_000 })
 
-  const latencies = { without: [] as number[], during: [] as number[] }
-  let phase: keyof typeof latencies = 'without'
   const kv = await scene.kv()
   const costs: Cost[] = []
-  for (let round = 0; round < rounds; round++) {
-    const writer = new Scene(site)
-    scene.atEnd(() => writer.end())
+  const writes: Write[] = []
+  const writingWhile = async (phase: Write['phase'], work: () => Promise<unknown>): Promise<void> => {
+    const [writer, startMs] = [new Scene(site), performance.now()]
     writer.repeat({ workers: 4, pauseMs: 30 }, async (turn) => {
       const begunMs = performance.now()
-      await put(kv, `/bench/${turn % 100}`, 1000).finally(() => latencies[phase].push(performance.now() - begunMs))
+      await put(kv, `/bench/${turn % 100}`, 1000).finally(() =>
+        writes.push({ phase, second: Math.floor((begunMs - startMs) / 1000), tookMs: performance.now() - begunMs }),
+      )
     })
-    phase = 'without'
-    await sleep(20_000)
-    phase = 'during'
-    costs.push(await diagnose())
-    await writer.end()
+    await work().finally(() => writer.end())
   }
+  await writingWhile('warm-up', () => sleep(5000))
+  for (let round = 0; round < rounds; round++) {
+    await writingWhile('before', () => sleep(12_000))
+    await writingWhile('during', async () => costs.push(await diagnose()))
+    await writingWhile('after', () => sleep(12_000))
+  }
+  const of = (...phases: Write['phase'][]): Write[] => writes.filter(({ phase }) => phases.includes(phase))
+  const bySecond = Map.groupBy(of('during'), ({ second }) => second)
+  console.error('p99 in each second of a run:', [...bySecond.values()].map((each) => p99(each).toFixed(0)).join(' '))
 
   const seconds = Math.max(...costs.map((cost) => cost.seconds))
   const memoryMB = (Math.max(...costs.map((cost) => cost.memoryMiB)) * 2 ** 20) / 1e6
-  const [without, during] = [p99(latencies.without), p99(latencies.during)]
+  const [without, during] = [p99(of('before', 'after')), p99(of('during'))]
   const row = [
     `${seconds.toFixed(1)} s (limit ${limit.seconds})`,
     `${Math.max(...costs.map((cost) => cost.cpuSeconds)).toFixed(1)} s`,
     `${memoryMB.toFixed(0)} MB (limit ${limit.memoryMB})`,
     `${without.toFixed(1)} ms without, ${during.toFixed(1)} ms during (limit ${(without * (1 + limit.rise)).toFixed(1)})`,
+    `${p99(of('before')).toFixed(1)} ms before, ${p99(of('after')).toFixed(1)} ms after`,
     `${loadavg()[0]}`,
   ]
   console.log(
     markdownTable(
-      ['longest run', 'CPU of the controller', 'its memory', 'p99 of writes', 'load of the machine'],
+      ['longest run', 'CPU of the controller', 'its memory', 'p99 of writes', 'its noise', 'load of the machine'],
       [row],
     ),
   )
@@ -97,6 +110,6 @@ async function writeJournal(): Promise<string[]> {
   return (await hostOutput('node4', script, `s|.*|${line}|\n`)).trim().split(' ')
 }
 
-function p99(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[Math.floor(0.99 * values.length)] ?? Number.NaN
+function p99(writes: readonly Write[]): number {
+  return writes.map(({ tookMs }) => tookMs).toSorted((a, b) => a - b)[Math.floor(0.99 * writes.length)] ?? Number.NaN
 }

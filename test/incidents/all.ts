@@ -14,6 +14,7 @@ const maps = '/api/v1/namespaces/default/configmaps'
 
 export const incidents: Record<string, Incident> = {
   idle: { expected: [], isIdle: true },
+  busy: { expected: [], provoke: (scene) => scene.busyClient().then(() => sleep(5000)) },
   restart: { expected: [], provoke: ({ site }) => expectDone(site.run(['restart', '--yes'])) },
   ...ofHosts,
   ...ofClients,

@@ -1,4 +1,4 @@
-import type { SiteOptions } from '../integration/support/site.ts'
+import type { ClusterOptions } from '../integration/support/new-cluster.ts'
 import type { Scene } from './scene.ts'
 
 /** A cause that is provoked on three members, of which node1 leads. */
@@ -6,7 +6,7 @@ export interface Incident {
   /** All right findings, each as its code and its hosts. */
   expected: string[]
   /** Asks for a new cluster with these options. Other incidents share one. */
-  cluster?: Partial<SiteOptions>
+  cluster?: ClusterOptions
   /** Runs before the period that `diagnose` reads. */
   prepare?(scene: Scene): Promise<unknown>
   provoke?(scene: Scene): Promise<unknown>

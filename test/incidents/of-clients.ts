@@ -46,6 +46,13 @@ const hugeReads: Incident = {
 export const ofClients: Record<string, Incident> = {
   'huge-reads': hugeReads,
   'write-flood': { expected: ['write-flood'], provoke: flood },
+  'small-writes': {
+    expected: ['write-flood'],
+    async provoke(scene) {
+      const kv = await scene.kv()
+      scene.repeat({ workers: 300 }, (turn) => put(kv, `/invoices/drafts/${turn}`, 100))
+    },
+  },
   'ended-flood': {
     expected: ['write-flood'],
     hasEnded: true,

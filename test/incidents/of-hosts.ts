@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
+import { filesOf, freezeDisk } from '../lab/disks.ts'
 import { cutPort, healPorts, pauseHost, unpauseHost } from '../lab/faults.ts'
-import { hostOutput } from '../lab/lab.ts'
+import { hostOutput, labHost } from '../lab/lab.ts'
 import type { Incident } from './incident.ts'
 import { fill } from './of-clients.ts'
 import { put, type Scene } from './scene.ts'
@@ -12,6 +13,22 @@ const dump =
 function losePackets(scene: Scene): Promise<void> {
   const rule = 'INPUT -p tcp -m multiport --ports 2380 -m statistic --mode random --probability 0.15 -j DROP'
   return scene.change('node3', `iptables -I ${rule}`, `iptables -D ${rule}`)
+}
+
+function dumpBesideDataDisk(directory: string, expected: string): Incident {
+  return {
+    expected: [expected],
+    cluster: { onDisks: true },
+    async provoke(scene) {
+      await scene.job('node2', 'pg-dump', dump.replace('/var/tmp', directory).replace('do :', 'do sleep 2'))
+      await scene.throttle('node2', 30, filesOf('node2-data'))
+    },
+  }
+}
+
+function frozen(host: string): Incident {
+  const provoke = () => freezeDisk(`${host}-data`, 8)
+  return { expected: [`disk-stall ${host}`], cluster: { onDisks: true }, hasEnded: true, provoke }
 }
 
 /** Faults of disks, processors, memory and the network. */
@@ -94,6 +111,50 @@ export const ofHosts: Record<string, Incident> = {
       for (const host of ['node2', 'node3'] as const)
         await scene.change(host, 'systemctl stop etcd', 'systemctl start etcd')
     },
+  },
+  'ended-loss': {
+    expected: ['packet-loss node3'],
+    hasEnded: true,
+    provoke: (scene) => losePackets(scene).then(() => sleep(15_000)),
+  },
+  'busy-with-slow-disk': {
+    expected: ['disk-slow node3'],
+    provoke: (scene) => Promise.all([scene.busyClient(), scene.throttle('node3', 20)]),
+  },
+  'same-disk': dumpBesideDataDisk('/var/lib/etcd', 'disk-neighbour node2'),
+  'other-disk': dumpBesideDataDisk('/var/tmp', 'disk-slow node2'),
+  'frozen-leader': frozen('node1'),
+  'frozen-follower': frozen('node3'),
+  'cut-link-3.4': {
+    expected: ['network-cut node3'],
+    cluster: { version: '3.4.23' },
+    hasEnded: true,
+    async provoke(scene) {
+      const rule = `INPUT -s ${labHost('node1').address} -j DROP`
+      await scene.change('node3', `iptables -I ${rule}`, `iptables -D ${rule}`)
+      await sleep(12_000)
+    },
+  },
+  'ended-quota-3.4': {
+    expected: ['cpu-starved node1'],
+    cluster: { version: '3.4.23' },
+    hasEnded: true,
+    async provoke(scene) {
+      await scene.limit('node1', '--cpu-period 100000 --cpu-quota 1000', '--cpu-quota -1')
+      await sleep(15_000)
+    },
+  },
+  'stopped-process-3.7': {
+    expected: ['host-paused node1'],
+    cluster: { version: '3.7.4' },
+    hasEnded: true,
+    provoke: () => hostOutput('node1', 'systemctl kill -s STOP etcd; sleep 3; systemctl kill -s CONT etcd'),
+  },
+  'ended-slow-disk-3.7': {
+    expected: ['disk-slow node1'],
+    cluster: { version: '3.7.4' },
+    hasEnded: true,
+    provoke: (scene) => scene.throttle('node1', 25).then(() => sleep(15_000)),
   },
   'cpu-quota': {
     expected: ['cpu-starved node2'],

@@ -71,8 +71,15 @@ export class Scene {
     }
   }
 
-  async throttle(host: NodeName, iops: number): Promise<void> {
-    const undo = await throttleDisk(host, iops)
+  /** Some hundred writes and reads a second, which a healthy cluster takes easily. */
+  async busyClient(): Promise<void> {
+    const kv = await this.kv('node1', 'shop')
+    this.repeat({ workers: 40, pauseMs: 40 }, (turn) => put(kv, `/shop/carts/${turn % 500}`, 500))
+    this.repeat({ workers: 8, pauseMs: 40 }, (turn) => kv.range({ key: Buffer.from(`/shop/carts/${turn % 500}`) }))
+  }
+
+  async throttle(host: NodeName, iops: number, path?: string): Promise<void> {
+    const undo = await throttleDisk(host, iops, path)
     if (undo === undefined) throw new Error(cannotThrottle)
     this.atEnd(undo)
   }

@@ -64,10 +64,21 @@ export async function syncDisk(disk: string): Promise<void> {
  * the mount must be a loop device of our own image, and the command gets a path that exists only on it.
  */
 export async function cutDisk(disk: string): Promise<void> {
+  await refuseForeign(disk)
+  await mustRun('xfs_io', ['-x', '-c', 'shutdown', filesOf(disk)])
+}
+
+/** Holds up all writes, as for a snapshot. With a session of its own, the command thaws the disk even after Ctrl-C. */
+export async function freezeDisk(disk: string, seconds: number): Promise<void> {
+  await refuseForeign(disk)
+  const script = 'fsfreeze --freeze "$1" && { sleep "$2"; fsfreeze --unfreeze "$1"; }'
+  await mustRun('setsid', ['--fork', '--wait', 'sh', '-c', script, 'sh', filesOf(disk), String(seconds)])
+}
+
+async function refuseForeign(disk: string): Promise<void> {
   const mounted = await mountedDevice(disk)
   if (mounted === undefined || !(await devicesOf(disk)).includes(mounted))
-    throw new LabError(`${mountOf(disk)} is not a loop device of the lab, so its power is not cut`)
-  await mustRun('xfs_io', ['-x', '-c', 'shutdown', filesOf(disk)])
+    throw new LabError(`${mountOf(disk)} is not a loop device of the lab, so it is left alone`)
 }
 
 /** Mounts the disk again after a cut. All processes that use it must have ended. */

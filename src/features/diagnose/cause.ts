@@ -18,6 +18,8 @@ export interface Cause {
 /** One occurrence of a cause. */
 export interface Suspect extends Pick<FindingJson, 'hosts' | 'certainty' | 'message'> {
   span: Span
+  /** Adds to those of its cause. */
+  victimOf?: readonly FindingCode[]
   /** Lines that are `false` or undefined are left out. */
   evidence: (string | false | undefined)[]
 }

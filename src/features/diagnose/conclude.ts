@@ -9,7 +9,7 @@ import type { DiagnosisJson, Effects, FindingJson } from './model.ts'
 import { highest, ranked, sum } from './numbers.ts'
 import type { Recording } from './recording.ts'
 import { jobsAround, jobsIn, jobText, type Job } from './signs/jobs.ts'
-import { bursts, lengthMs, overlaps } from './spans.ts'
+import { bursts, during, lengthMs, overlaps, type Span } from './spans.ts'
 import { timelineOf } from './timeline.ts'
 import { clockText, msText } from './wording.ts'
 
@@ -26,6 +26,9 @@ export function conclude(recording: Recording): DiagnosisJson {
   const left = new Set(suspects)
   for (const victim of suspects.toReversed()) if (isExplained(facts, victim, [...left])) left.delete(victim)
   const jobs = jobsIn(facts)
+  // The headlines and the timeline count the effects in the same periods.
+  const harmful = [...left].filter(({ cause }) => !cause.isLatent).map(({ span }) => span)
+  const episodes = bursts([...facts.incidents, ...harmful], 0)
   const alike = Map.groupBy(left, ({ cause, hosts }) => [cause.finding, ...hosts].join())
   return {
     v: 1,
@@ -34,15 +37,11 @@ export function conclude(recording: Recording): DiagnosisJson {
     until: iso(recording.untilMs),
     sampledAt: iso(facts.now.toMs),
     findings: ranked(
-      [...alike.values()].flatMap((cases) => findingOf(facts, cases, jobs)),
+      [...alike.values()].flatMap((cases) => findingOf(facts, cases, jobs, episodes)),
       importance,
     ),
     effects: facts.effects({ fromMs: recording.sinceMs, toMs: recording.untilMs }),
-    timeline: timelineOf(
-      facts,
-      jobs,
-      [...left].map(({ span }) => span),
-    ),
+    timeline: timelineOf(facts, jobs, episodes),
     load: loadOf(facts),
     hosts: recording.hosts.map(examined),
   }
@@ -56,30 +55,41 @@ export function exitCodeOf({ findings, hosts }: DiagnosisJson): ExitCode {
   return findings.length > 0 || isUnread ? exitCode.differs : exitCode.done
 }
 
-/** A short cause does not explain a long incident, but the sample does not tell since when its cause has lasted. */
 function isExplained(facts: Facts, victim: Case, suspects: readonly Case[]): boolean {
   const near = suspects.filter(({ span }) => overlaps(span, victim.span, span === facts.now ? 15_000 : 5000))
   const culprits = near.filter((culprit) => canCause(culprit, victim))
-  const explainedMs = sum(culprits, ({ span }) => (span === facts.now ? Infinity : lengthMs(span) + 20_000))
-  return explainedMs > lengthMs(victim.span) / 2
+  return lastLongEnough(facts, culprits, victim.span)
+}
+
+/** A short cause does not explain a long incident, but the sample does not tell since when its cause has lasted. */
+function lastLongEnough(facts: Facts, culprits: readonly Case[], incident: Span): boolean {
+  return sum(culprits, ({ span }) => (span === facts.now ? Infinity : lengthMs(span) + 20_000)) > lengthMs(incident) / 2
 }
 
 function canCause(culprit: Case, victim: Case): boolean {
   if (culprit === victim || culprit.cause === noCause) return false
   const [isHint, isFirm] = [victim.certainty === 'possible', culprit.certainty !== 'possible']
   if (isHint && !culprit.cause.isLatent && (isFirm || victim.cause === noCause)) return true
-  if (victim.cause.victimOf?.includes(culprit.cause.finding) !== true || !(isFirm || isHint)) return false
-  // All members write the same, so a flood does not explain the stall of a single disk.
-  if (victim.cause.finding === 'disk-stall' && culprit.hosts.length === 0) return victim.hosts.length > 1
+  const stronger = [...(victim.cause.victimOf ?? []), ...(victim.victimOf ?? [])]
+  if (!stronger.includes(culprit.cause.finding) || !(isFirm || isHint)) return false
   const isEverywhere = culprit.hosts.length === 0 || victim.hosts.length === 0
   return isEverywhere || victim.hosts.some((host) => culprit.hosts.includes(host))
 }
 
-function findingOf(facts: Facts, cases: readonly Case[], jobs: readonly Job[]): FindingJson[] {
-  const judged = cases.map((each) => ({ ...each, effects: each.cause.isLatent ? noEffects : facts.effects(each.span) }))
+function findingOf(
+  facts: Facts,
+  cases: readonly Case[],
+  jobs: readonly Job[],
+  episodes: readonly Span[],
+): FindingJson[] {
+  const judged = cases.map((each) => {
+    if (each.cause.isLatent) return { ...each, period: each.span, effects: noEffects }
+    const period = during(episodes, each.span).find((episode) => lastLongEnough(facts, [each], episode)) ?? each.span
+    return { ...each, period, effects: facts.effects(period) }
+  })
   const [worst] = ranked(judged, importance)
   if (worst === undefined) return []
-  const { cause, span, hosts, certainty, message, effects } = worst
+  const { cause, span, period, hosts, certainty, message, effects } = worst
   const starts = bursts(
     cases.map((each) => each.span),
     0,
@@ -89,8 +99,8 @@ function findingOf(facts: Facts, cases: readonly Case[], jobs: readonly Job[]): 
   const evidence = [...worst.evidence, ...beside.map(jobText), starts.length > 1 && repetitionText(starts)]
   const lateInSample = { ...facts.now, fromMs: facts.now.fromMs + lengthMs(facts.now) / 3 }
   const times = {
-    from: iso(span.fromMs),
-    to: iso(span.toMs),
+    from: iso(period.fromMs),
+    to: iso(period.toMs),
     occurrences: starts.length,
     ongoing: cases.some((each) => overlaps(each.span, lateInSample)),
   }

@@ -57,7 +57,7 @@ export class Facts {
 
   /** Those that members have logged about a peer. */
   about(peer: string, ...kinds: EventKind[]): Sign[] {
-    return this.signs(...kinds).filter((sign) => sign.peer === peer)
+    return this.signs(...kinds).filter((sign) => sign.peer === peer && sign.host !== peer)
   }
 
   withEarlier(...kinds: EventKind[]): Sign[] {
@@ -65,13 +65,20 @@ export class Facts {
   }
 
   effects(span: Span, host?: string): Effects {
-    return effectsOf(during(this.trouble, span, 1000).filter((sign) => host === undefined || sign.host === host))
+    return effectsOf(this.#troubleIn(span, host))
   }
 
-  /** Whether clients have noticed anything. Load alone is no finding. */
+  /** Whether clients have noticed anything. Load alone is no finding, and under load one hiccup slows many requests. */
   hurts(span: Span, host?: string): boolean {
-    const { elections, timeouts, slowRequests } = this.effects(span, host)
-    return elections + timeouts > 0 || slowRequests >= 5
+    const trouble = this.#troubleIn(span, host)
+    const { elections, timeouts, slowRequests, slowestMs } = effectsOf(trouble)
+    const seconds = new Set(trouble.map(({ atMs }) => Math.floor(atMs / 1000))).size
+    return elections + timeouts > 0 || (slowRequests >= 5 && (seconds >= 4 || slowestMs >= 1000))
+  }
+
+  /** Adds past occurrences of a cause to its present ones, but none that only describes the present again. */
+  withPast<T extends { span: Span }>(present: T[], past: T[]): T[] {
+    return [...present, ...past.filter(({ span }) => present.length === 0 || !overlaps(span, this.now, 30_000))]
   }
 
   /** The member with the newest data, for figures that all members share. */
@@ -80,6 +87,10 @@ export class Facts {
       this.hosts.filter(({ before, after }) => before && after),
       ({ after }) => after?.figures.applied,
     )[0]
+  }
+
+  #troubleIn(span: Span, host: string | undefined): Sign[] {
+    return during(this.trouble, span, 1000).filter((sign) => host === undefined || sign.host === host)
   }
 
   #isMajorityAtOnce(reports: readonly Sign[]): boolean {

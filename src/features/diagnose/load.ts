@@ -27,8 +27,13 @@ export function loadOf(facts: Facts): LoadJson {
   }
 }
 
+/** The bytes a second that these writers have written during the sample. */
+export function bytesPerSecond(facts: Facts, writers = facts.recording.wal?.now ?? []): number {
+  return sum(writers, ({ bytes }) => perSecond(facts, bytes))
+}
+
 /** Turns an amount in the part of the WAL that was read into a rate. */
-export function perSecond({ recording: { wal } }: Facts, amount: number): number {
+function perSecond({ recording: { wal } }: Facts, amount: number): number {
   return wal === undefined ? 0 : amount / wal.share / wal.seconds
 }
 
@@ -56,10 +61,8 @@ function trafficOf(hosts: readonly HostRecord[]): AddressJson[] {
 /** An address is named if no other one has sent nearly enough for the writes of this client. */
 function addressesOf(facts: Facts, { client }: Writer): string[] {
   const { wal, deliveries } = facts.recording
-  const written = perSecond(
-    facts,
-    sum(wal?.now ?? [], (each) => (each.client === client ? each.bytes : 0)),
-  )
+  const own = wal?.now.filter((each) => each.client === client)
+  const written = bytesPerSecond(facts, own)
   const able = trafficOf(facts.hosts).filter(({ receivedBytesPerS }) => ratio(receivedBytesPerS, written) > 0.3)
   // Requests through etcd's JSON gateway appear a second time, from the host itself.
   const outside = able.length > 1 && client === undefined ? able.filter(({ address }) => !isLoopback(address)) : able

@@ -6,7 +6,6 @@ import { buffer } from 'node:stream/consumers'
 import { writeFiles } from '#base/durable-files.ts'
 import { DeployError, exitCode, usageError } from '#base/errors.ts'
 import { decodeText } from '#base/text-file.ts'
-import { parseJson } from '#observe/parse/values.ts'
 import { recordingSchema, type Recording } from './recording.ts'
 
 export const contents = [
@@ -49,7 +48,15 @@ export async function readRecording(path: string): Promise<Recording> {
   })
   if (bytes.length > mostMiB * 2 ** 20) throw invalid(`is larger than ${mostMiB} MiB`)
   const text = decodeText(bytes, path)
-  const recording = text.includes('"diagnose-recording"') ? parseJson(recordingSchema, text) : undefined
-  if (recording === undefined) throw invalid('is no complete recording of this version of diagnose')
-  return recording
+  if (!text.includes('"diagnose-recording"')) throw invalid('is no recording of diagnose --out')
+  let json: unknown
+  try {
+    // In an issue, a recording stands between the fences of Markdown.
+    json = JSON.parse(text.trim().replaceAll(/^```\w*|```$/g, ''))
+  } catch (error) {
+    throw invalid(`is cut off, or no valid JSON${/ at position \d+/.exec((error as Error).message)?.[0] ?? ''}`)
+  }
+  const { data, error } = recordingSchema.safeParse(json)
+  if (data === undefined) throw invalid(`has a missing or invalid value at .${error.issues[0]?.path.join('.')}`)
+  return data
 }

@@ -6,6 +6,7 @@ import { values as is } from '#observe/parse/values.ts'
 // field takes free text.
 
 const amount = z.number().min(0).max(1e19)
+const counter = amount.default(0)
 const time = z.number().min(0).max(1e14)
 const word = is.word
 const prefix = is.matching(/^[\w./:-]{0,120}$/)
@@ -18,7 +19,7 @@ const eventKinds = [
   'campaign', 'leader-lost', 'leader', 'transfer', 'peer-lost', 'peer-back', 'peer-rejected', 'buffer-full',
   'snapshot-sent', 'backup', 'compaction', 'defrag-begin', 'defrag-end', 'wal-file', 'clock-drift',
   'login-failed', 'no-space', 'disk-full', 'no-descriptors', 'stop', 'start', 'ready', 'exit', 'suppressed', 'other',
-  'boot', 'job-begin', 'job-end', 'oom-kill', 'disk-error', 'link-down',
+  'respawn', 'boot', 'job-begin', 'job-end', 'oom-kill', 'disk-error', 'link-down',
 ] as const
 
 /** Like lines of one second are one event, with their count and the highest of each figure. */
@@ -47,7 +48,7 @@ export const figureNames = [
   'hasLeader', 'isLeader', 'committed', 'applied', 'pending', 'keys', 'revision', 'compacted',
   'compactedAtS', 'sizeBytes', 'inUseBytes', 'quotaBytes', 'watchers', 'slowWatchers', 'watchEvents', 'leasesExpired',
   'leasesRenewed', 'reads', 'logins', 'sentBytes', 'memoryBytes', 'cpuS', 'startedAtS', 'descriptors',
-  'mostDescriptors', 'receivesSnapshot',
+  'mostDescriptors', 'receivesSnapshot', 'walWrites', 'quickWalWrites',
 ] as const
 
 /** Each bucket counts all samples up to its edge in milliseconds. */
@@ -55,7 +56,7 @@ const histogram = z.object({ buckets: list(z.tuple([amount, amount]), 40), sumMs
 
 export const metricsSchema = z.object({
   atMs: time,
-  figures: z.object(Object.fromEntries(figureNames.map((name) => [name, amount])) as Record<Figure, typeof amount>),
+  figures: z.object(Object.fromEntries(figureNames.map((name) => [name, counter])) as Record<Figure, typeof counter>),
   disk: z.object({ fsync: histogram, commit: histogram }),
 })
 
@@ -69,6 +70,8 @@ const traffic = z.object({
   queuedBytes: amount,
   segments: amount,
   resent: amount,
+  /** Since the connections were opened. */
+  resentEver: counter,
   roundTripMs: amount,
 })
 

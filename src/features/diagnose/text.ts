@@ -35,7 +35,8 @@ function findingText(finding: FindingJson, sampledAt: string, clock: Clock, { co
   const { from, to, ongoing, effects, message, code, certainty } = finding
   const isLong = Date.parse(to) - Date.parse(from) > 20_000
   const lasts = ongoing && Date.parse(sampledAt) - Date.parse(to) < 20_000
-  const period = `${clock(from)} to ${clock(to)}${ongoing ? ', and again now' : ''}`
+  const end = clock(to) === clock(from) ? '' : ` to ${clock(to)}`
+  const period = `${clock(from)}${end}${ongoing ? ', and again now' : ''}`
   const when = lasts ? (isLong ? `since ${clock(from)}` : 'now') : period
   const headline = `${[when, effectsText(effects)].filter(Boolean).join('  ')}: ${message}`
   const label = colors.dim(code === 'no-cause-found' ? `[${code}]` : `[${code}, ${certainty}]`)
@@ -86,11 +87,12 @@ function examinedText({ hosts, since, until, load, effects }: DiagnosisJson, { c
     hosts.flatMap(({ name, gaps: own }) => own.map((gap) => ({ name, ...gap }))),
     ({ message }) => message,
   )
+  const slowest = effects.slowestMs > 0 ? `, of up to ${msText(effects.slowestMs)}` : ''
   const reads = load.readsPerS === null ? '' : ` (${numberText(load.readsPerS)} a second)`
   return [
     `Examined ${listText(read) || 'no host'}: ${lines} log lines from ${fullTime(since)} to ${fullTime(until)},`,
     'and a sample of disks, processors, memory, network, clients and databases.',
-    ...(effects.slowestMs > 0 ? [`In all: ${effectsText(effects)}, of up to ${msText(effects.slowestMs)}.`] : []),
+    ...(effectsText(effects) === '' ? [] : [`In the whole period: ${effectsText(effects)}${slowest}.`]),
     `Not visible: the keys and clients of fast reads${reads}, short connections, and clients behind a proxy.`,
     ...(load.writers?.some(({ client }) => read.includes(client ?? '')) === true
       ? ["A client with the name of a node is that member's JSON gateway, or uses its certificate."]

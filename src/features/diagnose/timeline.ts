@@ -19,8 +19,8 @@ const shown: readonly (readonly [EventKind, TimelineEntry['kind'], string])[] = 
 ]
 
 /** Hosts run many jobs, so only those near an incident or a finding appear. */
-export function timelineOf(facts: Facts, jobs: readonly Job[], found: readonly Span[]): TimelineEntry[] {
-  const near = new Set([...facts.incidents, ...found].flatMap((span) => jobsAround(jobs, span)))
+export function timelineOf(facts: Facts, jobs: readonly Job[], episodes: readonly Span[]): TimelineEntry[] {
+  const near = new Set(episodes.flatMap((span) => jobsAround(jobs, span)))
   const logged = shown.flatMap(([kind, group, text]) =>
     [...Map.groupBy(facts.signs(kind), ({ host }) => host)].flatMap(([host, signs]) =>
       bursts(signs, 3000).map(({ fromMs, items: [first] }) =>
@@ -28,16 +28,13 @@ export function timelineOf(facts: Facts, jobs: readonly Job[], found: readonly S
       ),
     ),
   )
+  const incidents = episodes.flatMap((span) => {
+    const [effects, length] = [effectsText(facts.effects(span)), msText(Math.max(1000, lengthMs(span)))]
+    return effects === '' ? [] : entry(span.fromMs, 'incident', null, `${effects} within ${length}`)
+  })
   return [
     ...logged,
-    ...facts.incidents.map((span) =>
-      entry(
-        span.fromMs,
-        'incident',
-        null,
-        `${effectsText(facts.effects(span))} within ${msText(Math.max(1000, lengthMs(span)))}`,
-      ),
-    ),
+    ...incidents,
     ...facts.leaders.map(({ atMs, peer, number }) =>
       entry(atMs, 'leader', peer ?? null, `new leader, in term ${number}`),
     ),

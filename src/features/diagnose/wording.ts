@@ -14,6 +14,10 @@ export function numberText(number: number): string {
   return String(number < 10 ? Number(number.toFixed(1)) : Math.round(number)).replaceAll(/\B(?=(\d{3})+$)/g, ',')
 }
 
+export function amountOf(number: number, one: string, many = `${one}s`): string {
+  return `${numberText(number)} ${numberText(number) === '1' ? one : many}`
+}
+
 export function listText(items: readonly string[]): string {
   return items.length < 2 ? items.join('') : `${items.slice(0, -1).join(', ')} and ${items.at(-1)}`
 }

@@ -1,2 +1,2 @@
 /** What other features may import from this one. */
-export { readLog } from './logs/command.ts'
+export { findLog } from './logs/command.ts'

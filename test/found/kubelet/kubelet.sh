@@ -10,8 +10,10 @@ here=$(dirname "$0")
 start() {
   local id=$1 pod=$2 manifest=$3 image=$4 command mounts
   local uid=${id:0:32}
-  local log=/var/log/pods/kube-system_${pod}_$uid/etcd/0.log
-  mkdir -p "$(dirname "$log")" /var/log/containers
+  local logs=/var/log/pods/kube-system_${pod}_$uid/etcd restarts=0
+  while [ -e "$logs/$restarts.log" ]; do restarts=$((restarts + 1)); done
+  local log=$logs/$restarts.log
+  mkdir -p "$logs" /var/log/containers
   ln -sf "$log" "/var/log/containers/${pod}_kube-system_etcd-$id.log"
   mapfile -t command < <(sed -n '/^  - command:/,/^    [a-z]/s/^    - //p' "$manifest")
   mapfile -t mounts < <(sed -n 's/^ *- mountPath: //p' "$manifest")

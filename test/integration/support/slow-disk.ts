@@ -5,9 +5,9 @@ import { labHost, type NodeName } from '../../lab/lab.ts'
 
 /**
  * Limits the writes of a host with the cgroup of its container, and returns the function that ends the limit. Returns undefined if this machine
- * cannot do that: it needs root, and a local engine with its data on a block device.
+ * cannot do that: it needs root, and a local engine with its data on a block device. `path` chooses another disk than the engine's.
  */
-export async function throttleDisk(host: NodeName, iops: number): Promise<(() => void) | undefined> {
+export async function throttleDisk(host: NodeName, iops: number, path?: string): Promise<(() => void) | undefined> {
   const id = (await docker(['inspect', '-f', '{{.Id}}', labHost(host).container])).stdout.trim()
   const root = (await docker(['info', '-f', '{{.DockerRootDir}}'])).stdout.trim()
   const file = [`docker/${id}`, `system.slice/docker-${id}.scope`]
@@ -19,7 +19,7 @@ export async function throttleDisk(host: NodeName, iops: number): Promise<(() =>
   if (file === undefined) return undefined
   const [limited, free] = file.endsWith('io.max') ? [`wiops=${iops}`, 'wiops=max'] : [iops, 0]
   try {
-    const disk = diskOf(root)
+    const disk = diskOf(path ?? root)
     writeFileSync(file, `${disk} ${limited}`)
     return () => writeFileSync(file, `${disk} ${free}`)
   } catch {

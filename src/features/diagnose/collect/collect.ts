@@ -1,3 +1,4 @@
+import { getPriority, setPriority } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { combineErrors, DeployError } from '#base/errors.ts'
@@ -17,10 +18,11 @@ import type { Session } from '#session/session.ts'
 import { unreachableHosts } from '#session/stages/hosts-provider.ts'
 import { highest, ranked } from '../numbers.ts'
 import type { Gap, HostRecord, Recording } from '../recording.ts'
-import { readLogs, type LogRequest } from './log.ts'
+import { LogReader, type LogRequest } from './log.ts'
 import { readMetrics } from './metrics.ts'
 import { readSample, sampleS, type Peers } from './sample.ts'
 import type { Source } from './source.ts'
+import { takingTurns, turns } from './turns.ts'
 import { readWal } from './wal.ts'
 
 export interface Period {
@@ -28,6 +30,9 @@ export interface Period {
   /** By default, the end of the sample. */
   untilMs: number | undefined
 }
+
+/** The sampling of long logs ends this long after the start. */
+const budgetMs = 24_000
 
 /** A host while it is read. */
 interface Visit {
@@ -40,7 +45,9 @@ interface Visit {
 
 /** Samples the present first, so that the sample does not measure the reading of the logs, and the logs cover it. */
 export async function collect(connected: Session, period: Period): Promise<Recording> {
-  const { cluster, observed } = await observeMembers({ ...connected, lendsNothing: true })
+  const deadlineMs = Date.now() + budgetMs
+  const connections = takingTurns(connected.connections, turns(2000 / connected.connections.size))
+  const { cluster, observed } = await observeMembers({ ...connected, connections, lendsNothing: true })
   const session = { ...connected, cluster }
   const nodes = cluster.nodes.filter(({ name }) => session.connections.get(name)?.kind === 'connected')
   const errors = unreachableHosts(cluster, observed).map(({ error }) => error)
@@ -49,21 +56,20 @@ export async function collect(connected: Session, period: Period): Promise<Recor
   const visits = nodes.map((node) => visitOf(session, node, reached(observed, node.name)))
 
   const fromMs = Date.now()
+  const inTurn = turns(750 / visits.length)
   await task(session.emit, { id: 'sample', what: `sample the hosts for ${sampleS} s` }, () =>
-    Promise.all(visits.map((visit) => readPresent(session, visit, peersOf(cluster, observed)))),
+    Promise.all(visits.map((visit) => inTurn(() => readPresent(session, visit, peersOf(cluster, observed))))),
   )
   const sampled = { fromMs, toMs: Date.now() }
   const { sinceMs, untilMs = sampled.toMs } = period
   const idOf = (name: string): string | undefined =>
     visits.find(({ record }) => record.name === name)?.id ?? memberOfNode(cluster, name, observed)?.id
   const names = new Map(cluster.nodes.map(({ name }) => [idOf(name) ?? name, name]))
-  const [wal, history] = await task(session.emit, { id: 'logs', what: 'read the logs' }, () =>
-    Promise.all([
-      readWrites(visits),
-      readHistory(session, visits),
-      ...visits.map((visit) => readPast(visit, { sinceMs, untilMs, names })),
-    ]),
-  )
+  const { wal, history } = await task(session.emit, { id: 'logs', what: 'read the logs' }, async () => {
+    const short = { wal: await readWrites(visits), history: await readHistory({ ...session, connections }, visits) }
+    await readLogs(visits, { sinceMs, untilMs, names }, deadlineMs)
+    return short
+  })
   return {
     v: 1,
     type: 'diagnose-recording',
@@ -140,20 +146,35 @@ async function readPresent(session: Session, visit: Visit, peers: Peers): Promis
     metricsAfter(1000 * sampleS),
     attempt('sample', () => readSample(source, peers)),
   ])
-  Object.assign(record, ofHost, {
-    before: before?.metrics,
-    after: after?.metrics,
-    gaps: [...record.gaps, ...(ofHost?.gaps ?? [])],
-  })
+  note(record, { ...ofHost, before: before?.metrics, after: after?.metrics })
   visit.id ??= after?.id
   if (after !== undefined) record.member = after.metrics.figures.hasLeader === 1 ? 'serves' : 'no-leader'
 }
 
-async function readPast({ source, record, attempt }: Visit, request: Omit<LogRequest, 'offsetMs'>): Promise<void> {
-  const { leastMs = 0, mostMs = 0 } = record.clock ?? {}
-  const offsetMs = leastMs > 500 || mostMs < -500 ? leastMs : 0
-  const log = await attempt('log', () => readLogs(source, { ...request, offsetMs }))
-  Object.assign(record, log, { gaps: [...record.gaps, ...(log?.gaps ?? [])] })
+async function readLogs(
+  visits: readonly Visit[],
+  request: Omit<LogRequest, 'offsetMs'>,
+  deadlineMs: number,
+): Promise<void> {
+  const logs = visits.map((visit) => {
+    const { leastMs = 0, mostMs = 0 } = visit.record.clock ?? {}
+    const offsetMs = leastMs > 500 || mostMs < -500 ? leastMs : 0
+    return { ...visit, reader: new LogReader(visit.source, { ...request, offsetMs }) }
+  })
+  // The controller may share its machine with a member or a client.
+  setPriority(Math.max(10, getPriority()))
+  const inTurn = turns(4000 / visits.length)
+  await Promise.all(logs.map(({ reader, attempt }) => inTurn(() => attempt('log', () => reader.readNewest()))))
+  const long = logs.filter(({ reader, record }) => reader.isCut && !record.gaps.includes('log'))
+  for (const [done, { reader, attempt }] of long.entries()) {
+    const seconds = Math.max(1, Math.round((deadlineMs - Date.now()) / 1000 / (long.length - done)))
+    await attempt('log', () => reader.sample(seconds))
+  }
+  for (const { reader, record } of logs) note(record, reader.result())
+}
+
+function note(record: HostRecord, news: Partial<HostRecord>): void {
+  Object.assign(record, news, { gaps: [...new Set([...record.gaps, ...(news.gaps ?? [])])] })
 }
 
 /** All members have the same writes. This prefers a follower that keeps up, to spare the leader. */

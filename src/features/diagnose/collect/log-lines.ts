@@ -64,6 +64,7 @@ const messages: readonly (readonly [EventKind, RegExp])[] = [
   ['start', /^(?:starting an etcd server|etcd Version: )/],
   ['ready', /^(?:ready to serve client requests|published local member)/],
   ['exit', /^\S+: [Mm]ain process exited, code=\w+, status=\d+\/(?<signal>\w+)/],
+  ['respawn', /^respawned$/], // from log.sh
   ['oom-kill', /^\S+: Failed with result 'oom-kill'/],
   ['no-descriptors', /^http: Accept error: .*too many open files/],
 ]

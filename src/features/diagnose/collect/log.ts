@@ -1,5 +1,5 @@
 import { shellFile } from '#base/shell-file.ts'
-import { readLog } from '#features/exec/api.ts'
+import { findLog } from '#features/exec/api.ts'
 import { eventSchema, type Gap, type HostRecord, type LogEvent } from '../recording.ts'
 import { eventsInLine, rareMessages } from './log-lines.ts'
 import { withoutNames } from './prefix.ts'
@@ -15,56 +15,107 @@ export interface LogRequest {
   names: ReadonlyMap<string, string>
 }
 
-export type ReadLog = Pick<HostRecord, 'events' | 'gaps' | 'logLines' | 'completeFromMs'>
+type ReadLog = Pick<HostRecord, 'events' | 'gaps' | 'logLines' | 'completeFromMs'>
 
 const mostLines = { newest: 10_000, sampled: 4000, system: 4000 }
 /** A restart just before the period explains its first lines. */
 const leadMs = 60_000
 
-/** Reads the newest lines. Of a longer log, it then reads evenly spread parts, and searches for the rare lines. */
-export async function readLogs(source: Source, request: LogRequest): Promise<ReadLog> {
-  const { sinceMs, untilMs, offsetMs } = request
-  const events = new MergedEvents(request)
-  const counts = { log: 0, older: 0, system: 0, slices: 0, rare: 0 }
-  const unfinished = new Set<string>()
-  const rare = new RegExp(rareMessages)
-  const seenRare = new Set<string>()
-  let section: keyof typeof counts = 'log'
-  let oldestMs = Infinity
-  const onLine = (line: string): void => {
-    if (line === '#unfinished') unfinished.add(section)
-    else if (line.startsWith('#') && Object.hasOwn(counts, line.slice(1))) section = line.slice(1) as typeof section
-    else if (line !== '' && ++counts[section] <= mostLines.newest && section !== 'older') add(line)
+/** Reads the newest lines of one host. If they do not cover the period, `sample` can add some of the others. */
+export class LogReader {
+  readonly #source: Source
+  readonly #request: LogRequest
+  readonly #events = new Map<string, LogEvent>()
+  readonly #counts = { log: 0, older: 0, exits: 0, system: 0, slices: 0, rare: 0 }
+  readonly #unfinished = new Set<Section>()
+  /** Several sections can have the same rare line. */
+  readonly #seenRare = new Set<string>()
+  #section: Section = 'log'
+  #oldestMs = Infinity
+
+  constructor(source: Source, request: LogRequest) {
+    this.#source = source
+    this.#request = request
   }
-  const add = (line: string): void => {
-    if (section === 'system') return eventsInEntry(line, source.unit).forEach(events.add)
-    if (section === 'slices' && rare.test(line)) seenRare.add(line)
-    if (section === 'rare' && seenRare.has(line)) return
-    for (const event of eventsInLine(line.slice(0, 1500))) {
-      if (section === 'log') oldestMs = Math.min(oldestMs, event.atMs - offsetMs)
-      if (section === 'log' || event.atMs - offsetMs < oldestMs) events.add(event)
+
+  readNewest(): Promise<void> {
+    return this.#read('newest', systemMatches)
+  }
+
+  get isCut(): boolean {
+    return this.#isPartial('log', mostLines.newest) && this.#oldestMs > this.#request.sinceMs
+  }
+
+  /** Reads evenly spread parts of the rest, and searches it for the rare lines. */
+  sample(seconds: number): Promise<void> {
+    return this.#read('sampled', [rareMessages, String(seconds)])
+  }
+
+  result(): ReadLog {
+    const { sinceMs, untilMs } = this.#request
+    const { log, older, slices, rare } = this.#counts
+    const gaps: Gap[] = []
+    if (this.isCut) gaps.push(log + slices === 0 ? 'log' : 'log-sampled')
+    else if (older === 0 && this.#oldestMs > sinceMs) gaps.push(this.#oldestMs === Infinity ? 'log' : 'log-begins-late')
+    const completeFromMs = gaps.length > 0 ? Math.min(untilMs, this.#oldestMs) : sinceMs
+    if (this.#isPartial('rare', mostLines.sampled)) gaps.push('log-searched-partly')
+    if (this.#isPartial('system', mostLines.system)) gaps.push('system-log')
+    return { events: publishable([...this.#events.values()]), gaps, logLines: log + slices + rare, completeFromMs }
+  }
+
+  #isPartial(section: Section, most: number): boolean {
+    return this.#unfinished.has(section) || this.#counts[section] >= most
+  }
+
+  #read(part: 'newest' | 'sampled', more: string[]): Promise<void> {
+    const { sinceMs, untilMs, offsetMs } = this.#request
+    const { unit, logFile } = this.#source
+    const period = [sinceMs - leadMs, Math.min(untilMs, this.#oldestMs)]
+    // The patterns for files know only this century.
+    const seconds = period.map((ms) => String(Math.max(1e9, Math.ceil((ms + offsetMs) / 1000))))
+    const args = [findLog, fileReader, unit, logFile, ...seconds, String(mostLines[part]), part, ...more]
+    return readLines(this.#source, 'read the logs', { text, args }, (line) => {
+      if (line === '#unfinished') this.#unfinished.add(this.#section)
+      else if (line[0] === '#' && Object.hasOwn(this.#counts, line.slice(1))) this.#section = line.slice(1) as Section
+      else if (line !== '' && ++this.#counts[this.#section] <= mostLines.newest) this.#parse(line, this.#section)
+    })
+  }
+
+  #parse(line: string, section: Section): void {
+    if (section === 'older') return
+    if (rareLine.test(line)) {
+      if (this.#seenRare.has(line)) return
+      this.#seenRare.add(line)
+    }
+    const events = section === 'system' ? eventsInEntry(line, this.#source.unit) : eventsInLine(line.slice(0, 1500))
+    for (const event of events) {
+      event.atMs -= this.#request.offsetMs
+      if (section === 'log') this.#oldestMs = Math.min(this.#oldestMs, event.atMs)
+      if (section !== 'slices' || event.atMs < this.#oldestMs) this.#merge(event)
     }
   }
-  const read = (part: 'newest' | 'sampled', toMs: number, more: string[]): Promise<void> => {
-    const seconds = [sinceMs - leadMs, toMs].map((ms) => String(Math.max(1, Math.ceil((ms + offsetMs) / 1000))))
-    const args = [readLog, source.unit, source.logFile, ...seconds, String(mostLines[part]), part, ...more]
-    return readLines(source, 'read the logs', { text, args }, onLine)
-  }
 
-  await read('newest', untilMs, systemMatches)
-  const gaps: Gap[] = []
-  const isCut = (counts.log >= mostLines.newest || unfinished.has('log')) && oldestMs > sinceMs
-  if (isCut) {
-    await read('sampled', Math.min(untilMs, oldestMs), [rareMessages])
-    gaps.push(oldestMs > untilMs && counts.slices === 0 ? 'log' : 'log-sampled')
-    if (unfinished.has('rare') || counts.rare >= mostLines.sampled) gaps.push('log-searched-partly')
-  } else if (counts.older === 0 && oldestMs > sinceMs) gaps.push(oldestMs === Infinity ? 'log' : 'log-begins-late')
-  const completeFromMs = gaps.length > 0 ? Math.min(untilMs, oldestMs) : sinceMs
-  if (unfinished.has('system') || counts.system >= mostLines.system) gaps.push('system-log')
-  return { events: events.all(), gaps, logLines: counts.log + counts.slices + counts.rare, completeFromMs }
+  #merge(event: LogEvent): void {
+    const { sinceMs, untilMs, names } = this.#request
+    const { atMs, kind, peer, operation, prefix, client, address, name } = event
+    if (atMs < sinceMs - leadMs || atMs > untilMs) return
+    const key = [Math.floor(atMs / 1000), kind, peer, operation, prefix, client, address, name].join()
+    const known = this.#events.get(key)
+    // The clone lets go of the output of the host, which each part of a string keeps in memory.
+    if (known === undefined)
+      return void this.#events.set(key, structuredClone({ ...event, peer: names.get(peer ?? '') }))
+    known.count++
+    if (((event.tookMs ?? 0) - (known.tookMs ?? 0) || known.atMs - atMs) > 0) known.atMs = atMs
+    for (const figure of ['tookMs', 'number', 'keys', 'bytes', 'cpuMs'] as const)
+      if (event[figure] !== undefined) known[figure] = Math.max(known[figure] ?? 0, event[figure])
+  }
 }
 
+type Section = 'log' | 'older' | 'exits' | 'system' | 'slices' | 'rare'
+
+const rareLine = new RegExp(rareMessages)
 const text = shellFile(import.meta.url, './log.sh')
+const fileReader = shellFile(import.meta.url, './log-files.sh')
 
 const systemMatches = [
   '_UID=0',
@@ -74,34 +125,9 @@ const systemMatches = [
   'SYSLOG_IDENTIFIER=CROND',
 ]
 
-class MergedEvents {
-  readonly #events = new Map<string, LogEvent>()
-  readonly #request: LogRequest
-
-  constructor(request: LogRequest) {
-    this.#request = request
-  }
-
-  add = (event: LogEvent): void => {
-    const { sinceMs, untilMs, offsetMs, names } = this.#request
-    const atMs = event.atMs - offsetMs
-    if (atMs < sinceMs - leadMs || atMs > untilMs) return
-    const { kind, peer, operation, prefix, client, address, name } = event
-    const key = [Math.floor(atMs / 1000), kind, peer, operation, prefix, client, address, name].join()
-    const known = this.#events.get(key)
-    // The clone lets go of the output of the host, which each part of a string keeps in memory.
-    if (known === undefined)
-      return void this.#events.set(key, structuredClone({ ...event, atMs, peer: names.get(peer ?? '') }))
-    known.count++
-    if (((event.tookMs ?? 0) - (known.tookMs ?? 0) || known.atMs - atMs) > 0) known.atMs = atMs
-    for (const figure of ['tookMs', 'number', 'keys', 'bytes', 'cpuMs'] as const)
-      if (event[figure] !== undefined) known[figure] = Math.max(known[figure] ?? 0, event[figure])
-  }
-
-  all(): LogEvent[] {
-    const valid = [...this.#events.values()].flatMap((event) => eventSchema.safeParse(event).data ?? [])
-    const shown = withoutNames(valid.map(({ prefix = '', count }) => ({ prefix, weight: count })))
-    for (const event of valid) event.prefix &&= shown(event.prefix)
-    return valid.toSorted((a, b) => a.atMs - b.atMs).slice(-50_000)
-  }
+function publishable(events: readonly LogEvent[]): LogEvent[] {
+  const valid = events.flatMap((event) => eventSchema.safeParse(event).data ?? [])
+  const shown = withoutNames(valid.map(({ prefix = '', count }) => ({ prefix, weight: count })))
+  for (const event of valid) event.prefix &&= shown(event.prefix)
+  return valid.toSorted((a, b) => a.atMs - b.atMs).slice(-50_000)
 }

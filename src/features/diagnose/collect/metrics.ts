@@ -32,6 +32,8 @@ const sources: Record<Figure, string> = {
   descriptors: 'process_open_fds',
   mostDescriptors: 'process_max_fds',
   receivesSnapshot: 'etcd_network_snapshot_receive_inflights_total',
+  walWrites: 'etcd_disk_wal_write_duration_seconds_count',
+  quickWalWrites: 'etcd_disk_wal_write_duration_seconds_bucket le="1.024"',
 }
 
 export async function readMetrics(
@@ -47,13 +49,8 @@ export async function readMetrics(
   const lines = Map.groupBy(metricLines(text), ({ name }) => name)
   const figures = figureNames.map((figure): [Figure, number] => {
     const [name = '', label = ''] = sources[figure].split(' ')
-    return [
-      figure,
-      Math.max(
-        0,
-        sum(lines.get(name) ?? [], ({ labels = '', number }) => (labels.includes(label) ? number : 0)),
-      ),
-    ]
+    const total = sum(lines.get(name) ?? [], ({ labels = '', number }) => (labels.includes(label) ? number : 0))
+    return [figure, Math.max(0, total)]
   })
   const metrics = {
     atMs,

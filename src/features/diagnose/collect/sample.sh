@@ -20,16 +20,22 @@ limits() {
   done <"/proc/$pid/cgroup"
   grep -sH . "$@" /dev/null
 }
-# The counters of the whole disk with the data. Those of a logical volume would miss the other volumes on its disk.
-device=/sys/dev/block/$(timeout 2 findmnt -fnro MAJ:MIN -T "$2" 2>/dev/null)
-[ ! -e "$device/partition" ] || device=$device/..
+# The counters of the whole disks below a device. Those of a partition or a logical volume would miss its neighbours.
+disks() {
+  [ ! -e "$1/partition" ] || set -- "$1/.."
+  set -- "$1" "$1"/slaves/*
+  [ -e "$2" ] || { sed 's/^/device:/' "$1/stat" 2>/dev/null; return; }
+  shift
+  for below; do disks "$below"; done
+}
+device=/sys/dev/block/$(timeout 2 findmnt -nro MAJ:MIN -T "$2" 2>/dev/null | tail -n 1)
 reading() {
   echo "#reading"
   echo "pid:$pid"
   grep -saH . /proc/uptime /proc/[0-9]*/stat "/proc/$pid"/task/*/schedstat
   grep -sHE '^(cpu|MemTotal|MemAvailable|VmSwap|read_bytes|write_bytes)' /proc/stat /proc/meminfo "/proc/$pid/status" /proc/[0-9]*/io
   [ ! -d "/proc/$pid" ] || limits
-  [ ! -e "$device/device" ] || sed 's/^/device:/' "$device/stat"
+  disks "$device"
   if command -v ss >/dev/null; then timeout 3 ss -tin state connected "$1" | head -n 20000 | sed 's/^/ss:/'; fi
 }
 

@@ -65,8 +65,10 @@ function hostBetween(before: Counters, after: Counters): Omit<Sample, 'clients' 
 }
 
 function deviceBytes(counters: Counters): number {
-  const [, , readSectors = 0, , , , writtenSectors = 0] = numbers(counters, 'device')
-  return 512 * (readSectors + writtenSectors)
+  return sum(counters.get('device') ?? [], (line) => {
+    const [, , readSectors = 0, , , , writtenSectors = 0] = numbersIn(line)
+    return 512 * (readSectors + writtenSectors)
+  })
 }
 
 function memberBetween(before: Counters, after: Counters, pid: number): Sample['etcd'] {
@@ -177,8 +179,11 @@ function networkBetween(
 
 function numbers(counters: Counters, file: string, label = ''): number[] {
   const line = counters.get(file)?.find((each) => each.startsWith(label)) ?? ''
+  return numbersIn(line.slice(label.length))
+}
+
+function numbersIn(line: string): number[] {
   return line
-    .slice(label.length)
     .trim()
     .split(/\s+/)
     .map((word) => Number(word) || 0)

@@ -46,11 +46,19 @@ export function trafficBetween(before: readonly Socket[], after: readonly Socket
       sentBytes: growth(/ bytes_acked:(\d+)/),
       queuedBytes: highest(sockets, ({ queuedBytes }) => queuedBytes),
       segments: growth(/ data_segs_out:(\d+)/) || growth(/ segs_out:(\d+)/),
-      // The other side reports segments that it got twice. Those were late, not lost.
-      resent: Math.max(0, growth(/ retrans:\d+\/(\d+)/) - growth(/ dsack_dups:(\d+)/)),
+      resent: Math.max(
+        0,
+        sum(sockets, (socket) => lost(socket) - lost(earlier.get(socket.id))),
+      ),
+      resentEver: sum(sockets, lost),
       roundTripMs: roundTrips.toSorted((a, b) => a - b)[Math.floor(roundTrips.length * 0.75)] ?? 0,
     }
   })
+}
+
+/** The other side reports segments that it got twice. Those were late, not lost. */
+function lost(socket: Socket | undefined): number {
+  return Math.max(0, figure(socket, / retrans:\d+\/(\d+)/) - figure(socket, / dsack_dups:(\d+)/))
 }
 
 function figure(socket: Socket | undefined, pattern: RegExp): number {

@@ -50,8 +50,7 @@ function absencesOf(facts: Facts, record: HostRecord, isolations: readonly Isola
     during(transfers, sign, 2000).length === 0 && during(facts.leaders, sign, 6000).some(({ peer }) => peer !== host)
   const returns = facts.about(host, 'peer-back')
   const complaints = facts
-    .signs('peer-lost', 'leader-lost')
-    .filter((sign) => sign.peer === host && sign.host !== host)
+    .about(host, 'peer-lost', 'leader-lost')
     .filter((sign) => [host, sign.host].every((name) => during(down.get(name) ?? [], sign, 2000).length === 0))
     .filter((sign) => sign.kind === 'peer-lost' || wasReplaced(sign))
     .filter((sign) => !during(isolations, sign, 5000).some((each) => each.host === sign.host && each.items.length > 3))
@@ -78,19 +77,22 @@ function absencesOf(facts: Facts, record: HostRecord, isolations: readonly Isola
 }
 
 /** The times without a ready process. One that was not logged as ended has run until its last line. */
-function downtimes(facts: Facts, { member, events, gaps }: HostRecord): Span[] {
+function downtimes(facts: Facts, { member, events, gaps, completeFromMs }: HostRecord): Span[] {
   const spans: Span[] = []
   let [lastMs, downMs]: [number, number | undefined] = [0, undefined]
   for (const { kind, atMs } of events) {
     if (kind === 'stop' || kind === 'exit') downMs ??= atMs
-    else if (kind === 'start' || kind === 'boot') downMs ??= lastMs
+    else if (kind === 'start' || kind === 'boot' || kind === 'respawn') downMs ??= lastMs
     else if (kind === 'ready') {
       spans.push({ fromMs: downMs ?? 0, toMs: atMs })
       downMs = undefined
     }
     if (kind !== 'other' && !kind.startsWith('job-')) lastMs = atMs
   }
-  if (downMs !== undefined || member === 'stopped' || gaps.includes('host'))
+  // A sampled log may lack the start.
+  if (downMs !== undefined && downMs < completeFromMs && member === 'serves')
+    spans.push({ fromMs: downMs, toMs: completeFromMs })
+  else if (downMs !== undefined || member === 'stopped' || gaps.includes('host'))
     spans.push({ fromMs: downMs ?? lastMs, toMs: facts.now.toMs })
   return spans
 }

@@ -11,8 +11,15 @@ export function linksIn({ hosts }: Facts): Link[] {
   return hosts.flatMap(({ name, sample }) => sample?.peers.map((each) => ({ ...each, host: name })) ?? [])
 }
 
+/** Divides the links that deliver anything. The others are cut. */
+export function judgedLinks(facts: Facts, isBad: (link: Link) => boolean, leastSegments = 0) {
+  const links = linksIn(facts).filter(({ sentBytes }) => sentBytes > 0)
+  const [bad, good] = [links.filter(isBad), links.filter((link) => !isBad(link) && link.segments >= leastSegments)]
+  return { bad, hosts: commonEnds(bad, good) }
+}
+
 /** The hosts that most bad links have in common. A good link to a third host speaks for an end. */
-export function commonEnds(bad: readonly Ends[], good: readonly Ends[]): string[] {
+export function commonEnds(bad: readonly Ends[], good: readonly Ends[] = []): string[] {
   const partners = (links: readonly Ends[], name: string): string[] =>
     links.flatMap(({ host, peer }) => (host === name ? [peer] : peer === name ? [host] : []))
   const blame = (name: string): number => {

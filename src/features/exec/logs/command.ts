@@ -38,7 +38,8 @@ export function journalWords(service: string, { follow, since }: Pick<LogsOption
   ]
 }
 
-export const readLog = shellFile(import.meta.url, './read-log.sh')
+export const findLog = shellFile(import.meta.url, './find-log.sh')
+const readLog = shellFile(import.meta.url, './read-log.sh')
 
 /** Converts `10m` and times with a time zone, which older versions of journalctl reject. */
 function sinceWord(since: string): string {

@@ -26,6 +26,8 @@ const everywhere = (atS: number, kind: LogEvent['kind'], more: Partial<LogEvent>
   [1, 2, 3].map((node) => [node, atS, kind, more])
 const election = everywhere(101, 'leader', { peer: 'node2', number: 9 })
 const missed = everywhere(100, 'peer-lost', { peer: 'node1' }).slice(1)
+const slowFor = (seconds: number): Line[] =>
+  Array.from({ length: seconds }, (_, at) => [2, 3593 + at, 'slow-request', { tookMs: 300, count: 30 }])
 const waited = everywhere(100, 'slow-request', { operation: 'read', tookMs: 4000, keys: 9000, bytes: 1e6 })
 
 // oxfmt-ignore
@@ -41,6 +43,8 @@ test.each<[string, Line[], string[]]>([
   ['an OOM kill of another program', [[1, 100, 'oom-kill', { name: 'java' }]], []],
   ['a full disk', [[1, 100, 'disk-full'], [1, 100, 'exit', { name: 'FAILURE' }]], ['disk-full node1']],
   ['a reset', [...missed, ...election, [1, 120, 'boot'], [1, 121, 'start'], [1, 122, 'ready']], ['member-crashed node1']],
+  ['a new container', [...missed, ...election, [1, 120, 'respawn'], [1, 121, 'start'], [1, 122, 'ready']], ['member-crashed node1']],
+  ['a late new container after an OOM kill', [[1, 100, 'oom-kill', { name: 'etcd' }], ...missed, [2, 125, 'peer-lost', { peer: 'node1' }], [1, 140, 'respawn'], [1, 142, 'ready']], ['out-of-memory node1']],
   ['a planned reboot', [[1, 100, 'stop'], ...missed, ...election, [1, 120, 'boot'], [1, 121, 'start'], [1, 122, 'ready']], []],
   ['repeated snapshots', [100, 200, 300].map((atS) => [1, atS, 'snapshot-sent', { peer: 'node3' }]), ['follower-behind node3']],
   ['a past drift', [100, 130, 160].flatMap((atS) => everywhere(atS, 'clock-drift', { peer: 'node1', tookMs: 9000 }).slice(1)), ['clocks-differ node1']],
@@ -52,7 +56,7 @@ test.each<[string, Line[], string[]]>([
 test('the manual lists the code of each finding', () => {
   const page = readFileSync(new URL('../../../../docs/diagnose.md', import.meta.url), 'utf8')
   const codes = [...causes.map(({ finding }) => finding), 'no-cause-found']
-  expect(new Set(page.match(/(?<=^\| `)[a-z-]+(?=`)/gm))).toEqual(new Set(codes))
+  expect(new Set(page.match(/(?<=^- `)[a-z-]+(?=`:)/gm))).toEqual(new Set(codes))
 })
 
 test('a cause that returns is one finding', async () => {
@@ -67,9 +71,10 @@ test.each<[string, (host: HostRecord) => unknown]>([
   ['host-paused node2', ({ sample }) => sample?.etcd && (sample.etcd.isSuspended = true)],
   ['disk-stall node2', ({ sample }) => sample?.etcd && (sample.etcd.blockedShare = 1)],
   ['network-slow node2', ({ sample }) => sample?.peers.map((link) => (link.roundTripMs = 300))],
+  ['watchers node2', ({ before, after }) => [before, after].map((each) => each && (each.figures.watchers = 30_000))],
   ['read-flood node2', ({ after }) => after && Object.assign(after.figures, { reads: 1e5, cpuS: 20 })],
 ])('a sample with slow requests shows %s', async (expected, change) => {
-  const recording = await withLog([[2, 3595, 'slow-request', { tookMs: 300, count: 30 }]])
+  const recording = await withLog(slowFor(5))
   recording.hosts.slice(1, 2).forEach(change)
   expect(found(recording)).toEqual([expected])
 })
@@ -113,4 +118,14 @@ test('a full database is in the headline, and its evidence names the last large 
   const [finding] = conclude({ ...recording, isOutOfSpace: true }).findings
   expect(finding?.message).toContain('NOSPACE')
   expect(finding?.evidence.join()).toContain(recording.wal?.earlier[0]?.prefix)
+})
+
+test.each<[string, Line[], string[]]>([
+  ['one hiccup', slowFor(1), []],
+  ['lasting trouble', slowFor(5), ['write-flood']],
+  ['a stalled disk', [...slowFor(5), [2, 3597, 'slow-fsync', { tookMs: 4000 }]], ['disk-stall node2']],
+])('800 writes a second with %s', async (_, lines, expected) => {
+  const recording = await withLog(lines)
+  for (const { after } of recording.hosts) if (after !== undefined) after.figures.committed += 8000
+  expect(found(recording)).toEqual(expected)
 })

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 
 import { conclude, exitCodeOf } from '#features/diagnose/conclude.ts'
 import { diagnosisText } from '#features/diagnose/text.ts'
+import { effectsText } from '#features/diagnose/wording.ts'
 import { noColors } from '#ui/colors.ts'
 import { incidents } from '../../../incidents/all.ts'
 import { found, recorded } from './recorded.ts'
@@ -38,3 +39,14 @@ test('the load of kube-apiserver is shown by resource, with its address', async 
     addresses: [expect.stringMatching(/\.14$/)],
   })
 })
+
+test.each(['logins', 'slow-disk', 'thin-link', 'two-causes'])(
+  'headline and timeline of %s count alike',
+  async (name) => {
+    const { findings, timeline } = conclude(await recorded(name))
+    for (const { from, effects } of findings)
+      expect(timeline.find(({ kind, time }) => kind === 'incident' && time === from)?.text).toContain(
+        effectsText(effects),
+      )
+  },
+)

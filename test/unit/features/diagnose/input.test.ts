@@ -31,6 +31,11 @@ test.each([
   await expect(readRecording(fileWith(content))).rejects.toMatchObject({ code: 'recording-invalid', exitCode: 2 })
 })
 
+test('a recording may be copied from an issue, and an error names the edited field', async () => {
+  expect(await readRecording(fileWith(['```json', text, '```', ''].join('\n')))).toEqual(await recorded('slow-disk'))
+  await expect(readRecording(fileWith(text.replace('"node1"', '"<hidden>"')))).rejects.toThrow('hosts.0.name')
+})
+
 test('a huge file is refused', async () => {
   const file = fileWith('')
   truncateSync(file, 2 ** 33)

@@ -4,7 +4,7 @@ import { countOf, hostsOf, longestMs, mostly, rate, type Facts, type Sign } from
 import { busiest } from '../../load.ts'
 import { highest } from '../../numbers.ts'
 import { bursts, overlaps, type Burst } from '../../spans.ts'
-import { belowText, listText, msText, numberText } from '../../wording.ts'
+import { amountOf, belowText, listText, msText } from '../../wording.ts'
 
 export const hugeReads: Cause = {
   finding: 'huge-reads',
@@ -27,6 +27,7 @@ function ofLog(span: Burst<Sign>): Suspect {
   const { items } = span
   const most = (field: 'prefix' | 'address') => mostly(items, field)
   const workMs = longestMs(items.filter(({ kind }) => kind === 'read-work'))
+  const keys = highest(items, (sign) => sign.keys)
   const bytes = highest(items, (sign) => sign.bytes)
   return {
     span,
@@ -34,7 +35,7 @@ function ofLog(span: Burst<Sign>): Suspect {
     certainty: workMs > 0 ? 'certain' : 'likely',
     message: `${most('address') ?? 'a client'} read huge ranges${belowText(most('prefix'))} from ${listText(hostsOf(items))}`,
     evidence: [
-      `one answer had up to ${numberText(highest(items, ({ keys }) => keys))} keys${bytes > 0 ? ` and ${bytesText(bytes)}` : ''}`,
+      `one answer had up to ${amountOf(keys, 'key')}${bytes > 0 ? ` and ${bytesText(bytes)}` : ''}`,
       `it took up to ${msText(longestMs(items))}${workMs > 0 ? `, with up to ${msText(workMs)} of its own work` : ''}`,
     ],
   }
@@ -44,11 +45,11 @@ function ofLog(span: Burst<Sign>): Suspect {
 function ofSample(facts: Facts): Suspect[] {
   return facts.hosts.flatMap((host): Suspect[] => {
     const [bytes, reads] = [rate(host, 'sentBytes'), rate(host, 'reads')]
-    const isBackup = facts.signs('backup').some((sign) => sign.host === host.name && overlaps(sign, facts.now, 120_000))
+    const isBackup = facts.on(host.name, 'backup').some((sign) => overlaps(sign, facts.now, 120_000))
     if (bytes < 20e6 || reads < 1 || bytes / reads < 500_000 || rate(host, 'watchEvents') > 5 * reads || isBackup)
       return []
     const message = `${busiest(host, 'sentBytes')?.address ?? 'a client'} reads huge ranges from ${host.name}`
-    const evidence = [`${host.name} sends ${bytesText(bytes)} a second, for ${numberText(reads)} reads`]
+    const evidence = [`${host.name} sends ${bytesText(bytes)} a second, for ${amountOf(reads, 'read')}`]
     return [{ span: facts.now, hosts: [host.name], certainty: 'likely', message, evidence }]
   })
 }

@@ -3,15 +3,12 @@ import type { Cause, Suspect } from '../../cause.ts'
 import { countOf, hostsOf, longestMs, mostly, rate, type Facts, type Sign } from '../../facts.ts'
 import { ranked } from '../../numbers.ts'
 import type { HostRecord } from '../../recording.ts'
-import { bursts, during, lengthMs, overlaps } from '../../spans.ts'
+import { bursts, during, lengthMs } from '../../spans.ts'
 import { msText, numberText, percent } from '../../wording.ts'
 
 export const loginStorm: Cause = {
   finding: 'login-storm',
-  find(facts) {
-    const present = ofSample(facts)
-    return [...present, ...ofLog(facts).filter(({ span }) => present.length === 0 || !overlaps(span, facts.now))]
-  },
+  find: (facts) => facts.withPast(ofSample(facts), ofLog(facts)),
   next: () => ['let that client keep its connection and its token, or use a certificate: each login costs a bcrypt'],
 }
 

@@ -10,9 +10,7 @@ export const readFlood: Cause = {
   find: (facts) =>
     facts.hosts.flatMap((host): Suspect[] => {
       // A read that counts or sorts a large range works long for a small answer.
-      const scans = during(facts.signs('read-work'), facts.now).filter(
-        (sign) => sign.host === host.name && sign.prefix !== undefined,
-      )
+      const scans = during(facts.on(host.name, 'read-work'), facts.now).filter((sign) => sign.prefix !== undefined)
       const isMany = rate(host, 'reads') >= 2000 || countOf(scans) >= 20
       if (!isMany || rate(host, 'cpuS') < 0.3 || !facts.hurts(facts.now, host.name)) return []
       const prefix = mostly(scans, 'prefix')

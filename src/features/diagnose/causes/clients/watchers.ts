@@ -9,12 +9,14 @@ export const watchers: Cause = {
   find: (facts) =>
     facts.hosts.flatMap((host): Suspect[] => {
       if (host.before === undefined || host.after === undefined) return []
-      const { watchers: count, slowWatchers, memoryBytes, startedAtS } = host.after.figures
+      const { watchers: count, slowWatchers, memoryBytes, startedAtS, descriptors } = host.after.figures
       // A watch from an old revision is slow for a moment, and all clients watch again after a restart.
       const lag = Math.min(host.before.figures.slowWatchers, slowWatchers) > 0
       const isSettled = facts.now.fromMs - 1000 * startedAtS > 10_000
-      const leak =
+      const grows =
         (count >= 20_000 && rate(host, 'watchers') >= 1) || (isSettled && count >= 2000 && rate(host, 'watchers') >= 20)
+      // A leak may pause. Each connection has a descriptor, and no sound client needs hundreds of watches on each.
+      const leak = grows || (count >= 10_000 && count >= 100 * descriptors)
       const fanOut = rate(host, 'watchEvents') >= 10_000 && facts.hurts(facts.now, host.name)
       if (!lag && !leak && !fanOut) return []
       const client = busiest(host, 'queuedBytes') ?? busiest(host, 'sentBytes') ?? busiest(host, 'connections')

@@ -1,31 +1,35 @@
 import { bytesText } from '#ui/units.ts'
 import type { Cause, Suspect } from '../../cause.ts'
 import { mostly, rate, type Facts, type Sign } from '../../facts.ts'
-import { perSecond, writerText } from '../../load.ts'
+import { bytesPerSecond, writerText } from '../../load.ts'
+import type { FindingCode } from '../../model.ts'
 import { highest, ranked, ratio, sum } from '../../numbers.ts'
 import { walFileBytes } from '../../signs/space.ts'
-import { bursts, during, lengthMs, overlaps, type Span } from '../../spans.ts'
+import { bursts, during, lengthMs, type Span } from '../../spans.ts'
 import { belowText, numberText, percent } from '../../wording.ts'
 
 export const writeFlood: Cause = {
   finding: 'write-flood',
   victimOf: ['lease-expiry'],
-  find(facts) {
-    const present = ofSample(facts)
-    return [
-      ...present,
-      ...ofLog(facts).filter(({ span }) => present.length === 0 || !overlaps(span, facts.now, 30_000)),
-    ]
-  },
+  find: (facts) => facts.withPast(ofSample(facts), ofLog(facts)),
   next: () => ['let that client write less or smaller values; behind kube-apiserver, its audit log names the caller'],
 }
 
 /** From these rates on, writes can explain trouble. Four times as much from one writer is a finding without any. */
 const high = { bytesPerS: 1.5e6, writesPerS: 500 }
 
+/** A busy cluster suffers from any fault. Its writes are the cause only if there is no other, or they are extreme. */
+function excuses(load: number): FindingCode[] {
+  // oxfmt-ignore
+  return load >= 3 ? [] : [
+    'disk-slow', 'disk-neighbour', 'disk-stall', 'cpu-starved', 'memory-pressure', 'host-paused', 'member-crashed',
+    'packet-loss', 'network-cut', 'defragmentation', 'compaction-pause', 'huge-reads', 'login-storm',
+  ]
+}
+
 function ofSample(facts: Facts): Suspect[] {
   const writers = facts.recording.wal?.now ?? []
-  const [writes, bytes] = [rate(facts.newest, 'committed'), bytesNow(facts)]
+  const [writes, bytes] = [rate(facts.newest, 'committed'), bytesPerSecond(facts)]
   const [ofWrites, ofBytes] = [writes / high.writesPerS, bytes / high.bytesPerS]
   const pending = sum(facts.hosts, ({ before, after }) =>
     Math.min(before?.figures.pending ?? 0, after?.figures.pending ?? 0),
@@ -37,40 +41,26 @@ function ofSample(facts: Facts): Suspect[] {
     sum(writers, (each) => each[measure]),
   )
   const load = Math.max(ofWrites, ofBytes)
-  if (facts.hurts(facts.now) || pending >= 20 ? load < 1 : load < 4 || share < 0.8) return []
+  // With a queue of this length, each write waits for 50 ms.
+  const isQueued = pending >= Math.max(20, writes / 20)
+  if (facts.hurts(facts.now) || isQueued ? load < 1 : load < 4 || share < 0.8) return []
   const message =
     top === undefined
       ? 'clients flood the cluster with writes'
       : writerText(top, `writes ${percent(share)} of all ${measure}`)
   const evidence = [
     `the cluster takes ${numberText(writes)} writes${bytes > 0 ? ` with ${bytesText(bytes)}` : ''} a second`,
-    pending > 0 && `${pending} writes wait for their turn`,
+    pending > 1 && `${pending} writes wait for their turn`,
   ]
-  return [{ span: facts.now, hosts: [], certainty: 'certain', message, evidence }]
-}
-
-function bytesNow(facts: Facts): number {
-  const bytes = sum(facts.recording.wal?.now ?? [], (each) => each.bytes)
-  return perSecond(facts, bytes)
+  return [{ span: facts.now, hosts: [], certainty: 'certain', message, evidence, victimOf: excuses(load) }]
 }
 
 /** The log tells when a file of the WAL was full, and the revisions of slow writes. */
 function ofLog(facts: Facts): Suspect[] {
-  const files = [...Map.groupBy(facts.signs('wal-file'), ({ host }) => host).values()]
-  const revisions = [
-    ...Map.groupBy(
-      facts.signs('revision').filter(({ number }) => number),
-      ({ host }) => host,
-    ).values(),
-  ]
-  const steps = [
-    ...files
-      .flatMap(stepsBetween)
-      .map((step) => ({ ...step, writes: 0, bytes: (1000 * walFileBytes) / lengthMs(step) })),
-    ...revisions
-      .flatMap(stepsBetween)
-      .map((step) => ({ ...step, writes: (1000 * step.growth) / lengthMs(step), bytes: 0 })),
-  ]
+  const steps = facts.hosts.flatMap(({ name }) => [
+    ...stepsBetween(facts.on(name, 'wal-file')),
+    ...stepsBetween(facts.on(name, 'revision').filter(({ number }) => number)),
+  ])
   // A restore raises the revision at once.
   const fast = steps.filter(
     ({ bytes, writes }) => bytes >= 2 * high.bytesPerS || (writes >= high.writesPerS && writes < 1e5),
@@ -78,7 +68,7 @@ function ofLog(facts: Facts): Suspect[] {
   return bursts(fast).flatMap((span, at, all): Suspect[] => {
     const [writes, bytes] = [highest(span.items, (step) => step.writes), highest(span.items, (step) => step.bytes)]
     // A rate that is usual for this cluster explains nothing.
-    const isUsual = bytes <= 2 * bytesNow(facts) && writes < 3 * rate(facts.newest, 'revision')
+    const isUsual = bytes <= 2 * bytesPerSecond(facts) && writes < 3 * rate(facts.newest, 'revision')
     if (isUsual || (!facts.hurts(span) && bytes < 4 * high.bytesPerS)) return []
     const slow = during(facts.trouble, span).filter(({ operation }) => operation === 'write')
     const weighed = slow.map((sign) => ({ ...sign, count: sign.count * (bytes > 0 ? (sign.bytes ?? 0) : 1) }))
@@ -92,17 +82,19 @@ function ofLog(facts: Facts): Suspect[] {
       from.length > 0 && `the slow writes came mostly from ${from.join(' at ')}${belowText(prefix)}`,
       last && `in the end of the WAL, which has no times, ${writerText(last, 'wrote most')}`,
     ]
-    return [{ span, hosts: [], certainty: 'likely', message: 'clients flooded the cluster with writes', evidence }]
+    const message = 'clients flooded the cluster with writes'
+    return [{ span, hosts: [], certainty: 'likely', message, evidence, victimOf: excuses(bytes / high.bytesPerS) }]
   })
 }
 
 /** Events are merged by the second, so shorter steps would give wrong rates. */
-function stepsBetween(signs: readonly Sign[]): (Span & { growth: number })[] {
+function stepsBetween(signs: readonly Sign[]): (Span & Record<'writes' | 'bytes', number>)[] {
   let [from] = signs
   return signs.flatMap((to) => {
     if (from === undefined || to.atMs - from.atMs < (to.kind === 'revision' ? 3000 : 500)) return []
-    const step = { fromMs: from.atMs, toMs: to.atMs, growth: (to.number ?? 0) - (from.number ?? 0) }
+    const span = { fromMs: from.atMs, toMs: to.atMs }
+    const [writes, bytes] = [(to.number ?? 0) - (from.number ?? 0), to.kind === 'wal-file' ? walFileBytes : 0]
     from = to
-    return [step]
+    return [{ ...span, writes: (1000 * writes) / lengthMs(span), bytes: (1000 * bytes) / lengthMs(span) }]
   })
 }

@@ -5,7 +5,7 @@ import type { Facts } from '../../facts.ts'
 import { writerText } from '../../load.ts'
 import { ratio } from '../../numbers.ts'
 import { spaceText } from '../../signs/space.ts'
-import { numberText } from '../../wording.ts'
+import { amountOf, numberText } from '../../wording.ts'
 
 export const compactionStopped: Cause = {
   finding: 'compaction-stopped',
@@ -28,7 +28,7 @@ export const compactionStopped: Cause = {
     const { wal, isOutOfSpace } = facts.recording
     const [top] = (isOutOfSpace ? wal?.earlier : wal?.now) ?? []
     const evidence = [
-      `etcd keeps ${numberText(history.revisions)} revisions for ${numberText(keys)} keys`,
+      `etcd keeps ${numberText(history.revisions)} revisions for ${amountOf(keys, 'key')}`,
       compacted > 0 ? `the last compaction reached revision ${compacted} of ${revision}` : 'it was never compacted',
       spaceText(facts, figures),
       top && `lately, ${writerText(top, 'has written most')}`,

@@ -18,15 +18,8 @@ export const defragmentation: Cause = {
         const evidence = [
           `it could answer no request for ${msText(lengthMs(span))}${end === undefined ? ', and has not finished' : ''}`,
         ]
-        return [
-          {
-            span,
-            hosts: [name],
-            certainty: 'certain',
-            message: `${name} was defragmented while it served clients`,
-            evidence,
-          },
-        ]
+        const message = `${name} was defragmented while it served clients`
+        return [{ span, hosts: [name], certainty: 'certain', message, evidence }]
       })
     }),
   next: () => [`instead of etcdctl defrag, use ${suggest`space --reclaim`}`],

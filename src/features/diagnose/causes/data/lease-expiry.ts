@@ -1,24 +1,13 @@
 import type { Cause, Suspect } from '../../cause.ts'
-import { hostsOf, longestMs, rate, type Facts } from '../../facts.ts'
+import { rate, type Facts } from '../../facts.ts'
 import { sum } from '../../numbers.ts'
 import { slowEverywhere } from '../../signs/applies.ts'
-import { listText, msText, numberText } from '../../wording.ts'
+import { numberText } from '../../wording.ts'
 
 export const leaseExpiry: Cause = {
   finding: 'lease-expiry',
   victimOf: ['disk-stall', 'disk-slow', 'compaction-pause'],
-  find: (facts) => [
-    ...slowEverywhere(facts, 'revoke').map((span): Suspect => ({
-      span,
-      hosts: [],
-      certainty: 'likely',
-      message: 'a lease with many keys ended',
-      evidence: [
-        `deleting its keys held up all other writes for up to ${msText(longestMs(span.items))} on ${listText(hostsOf(span.items))}`,
-      ],
-    })),
-    ...many(facts),
-  ],
+  find: (facts) => [...slowEverywhere(facts, 'revoke', () => 'a lease with many keys ended'), ...many(facts)],
   next: () => [
     'let the client spread its keys over leases that end at different times; for kube-apiserver, lower --lease-reuse-duration-seconds',
   ],

@@ -14,11 +14,13 @@ export const diskNeighbour: Cause = {
       if (sample === undefined || program === undefined) return []
       const [other, own] = [program.diskBytes / sample.seconds, (sample.etcd?.writtenBytes ?? 0) / sample.seconds]
       // The counters of a program include all its disks.
-      const onThisDisk = Math.min(other, (sample.deviceBytes ?? Infinity) / sample.seconds - own)
-      if (onThisDisk < Math.max(200_000, 2 * own)) return []
+      const onThisDisk = (sample.deviceBytes ?? Infinity) / sample.seconds - own
+      // The log of the file system can add a multiple of etcd's own writes.
+      if (other < Math.max(200_000, 2 * own) || onThisDisk < Math.min(other / 2, 200_000 + 10 * own)) return []
+      const doubt = sample.deviceBytes === undefined && 'whether both use the same disk is unknown'
       const rates = `${program.name} reads and writes ${bytesText(other)} a second, and etcd writes ${bytesText(own)}`
       const message = `${program.name} keeps the disk of ${name} busy`
-      return [{ span: facts.now, hosts: [name], certainty: 'likely', message, evidence: [...evidence, rates] }]
+      return [{ span: facts.now, hosts: [name], certainty: 'likely', message, evidence: [...evidence, rates, doubt] }]
     }),
   next: () => ["move that program or etcd's data to another disk, or limit the program with IOWriteBandwidthMax="],
 }

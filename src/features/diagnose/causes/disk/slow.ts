@@ -16,7 +16,7 @@ export const diskSlow: Cause = {
       hosts: [host.name],
       certainty: 'certain',
       message: `the disk of ${host.name} is too slow`,
-      evidence: [...evidence, host.sample && 'no other program of the host uses its disks much'],
+      evidence: [...evidence, host.sample && 'no other program of the host was seen to use this disk much'],
     })),
     ...hintsFromCounter(facts, lostMs, (host, ownMs, othersMs) => ({
       message: `the disk of ${host} was slow`,

@@ -2,22 +2,19 @@ import { countText } from '#ui/units.ts'
 import type { Cause, Suspect } from '../../cause.ts'
 import { countOf, hostsOf, longestMs, type Facts, type Sign } from '../../facts.ts'
 import { highest, sum } from '../../numbers.ts'
-import { hangs } from '../../signs/disks.ts'
+import { countAbove, hangs, heldWrites } from '../../signs/disks.ts'
+import { isInvolved, mayBeQuota } from '../../signs/leftovers.ts'
 import { bursts, during, type Burst } from '../../spans.ts'
 import { listText, msText } from '../../wording.ts'
 
 export const diskStall: Cause = {
   finding: 'disk-stall',
-  victimOf: [
-    'disk-slow',
-    'disk-neighbour',
-    'cpu-starved',
-    'memory-pressure',
-    'defragmentation',
-    'write-flood',
-    'host-paused',
+  victimOf: ['disk-slow', 'disk-neighbour', 'cpu-starved', 'memory-pressure', 'defragmentation', 'host-paused'],
+  find: (facts) => [
+    ...bursts(facts.signs('slow-fsync')).flatMap((burst) => logged(facts, burst)),
+    ...hanging(facts),
+    ...counted(facts),
   ],
-  find: (facts) => [...bursts(facts.signs('slow-fsync')).flatMap((burst) => logged(facts, burst)), ...hanging(facts)],
   next: () => ["find the job, snapshot or fault that held up the storage then, and give etcd's data a disk of its own"],
 }
 
@@ -39,7 +36,9 @@ function logged(facts: Facts, span: Burst<Sign>): Suspect[] {
     errors.length > 0 && `the kernel of ${listText(hostsOf(errors))} logged I/O errors`,
   ]
   const message = `the ${hosts.length > 1 ? 'disks' : 'disk'} of ${listText(hosts)} stalled`
-  return [{ span, hosts, certainty: 'certain', message, evidence }]
+  const certainty = hosts.every((host) => mayBeQuota(facts, host, longestMs(on(host)))) ? 'possible' : 'certain'
+  // All members write the same, so a flood does not explain the stall of a single disk.
+  return [{ span, hosts, certainty, message, evidence, victimOf: hosts.length > 1 ? ['write-flood'] : [] }]
 }
 
 function hanging(facts: Facts): Suspect[] {
@@ -50,4 +49,17 @@ function hanging(facts: Facts): Suspect[] {
     message: `the disk of ${name} hangs`,
     evidence: ['etcd waited for the disk during the whole sample, and no fsync was seen to finish'],
   }))
+}
+
+function counted(facts: Facts): Suspect[] {
+  return facts.hosts.flatMap((host) => {
+    const count = heldWrites(host) + (host.after ? countAbove(host.after.disk.commit, 4096) : 0)
+    if (count === 0) return []
+    const message = `the disk of ${host.name} stalled`
+    const evidence = [`since its start, ${countText(count, 'write')} hung for seconds, as on a frozen file system`]
+    return facts.incidents
+      .filter((span) => isInvolved(facts, host, span))
+      .slice(-count)
+      .map((span): Suspect => ({ span, hosts: [host.name], certainty: 'possible', message, evidence }))
+  })
 }

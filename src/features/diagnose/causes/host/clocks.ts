@@ -8,10 +8,7 @@ import { listText, msText } from '../../wording.ts'
 export const clocksDiffer: Cause = {
   finding: 'clocks-differ',
   isLatent: true,
-  find(facts) {
-    const present = measured(facts)
-    return present.length > 0 ? present : logged(facts)
-  },
+  find: (facts) => facts.withPast(measured(facts), logged(facts)),
   next: () => ['let all hosts follow the same time servers, as with chrony'],
 }
 
@@ -33,10 +30,7 @@ function measured({ hosts, now }: Facts): Suspect[] {
 function logged(facts: Facts): Suspect[] {
   return bursts(facts.signs('clock-drift'), 70_000).flatMap((span): Suspect[] => {
     if (lengthMs(span) < 50_000 || during(facts.incidents, span).some((incident) => covers(incident, span))) return []
-    const hosts = commonEnds(
-      span.items.map(({ host, peer = host }) => ({ host, peer })),
-      [],
-    )
+    const hosts = commonEnds(span.items.map(({ host, peer = host }) => ({ host, peer })))
     const evidence = [
       `etcd measured a difference of up to ${msText(longestMs(span.items))}, far more than the round trip`,
     ]

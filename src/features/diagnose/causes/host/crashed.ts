@@ -2,21 +2,24 @@ import { suggest } from '#base/suggest.ts'
 import { countText } from '#ui/units.ts'
 import type { Cause, Suspect } from '../../cause.ts'
 import { countOf, type Facts } from '../../facts.ts'
+import type { HostRecord } from '../../recording.ts'
 import { bursts, overlaps } from '../../spans.ts'
 import { clockText } from '../../wording.ts'
 
 export const memberCrashed: Cause = {
   finding: 'member-crashed',
   victimOf: ['out-of-memory', 'disk-full'],
-  find: (facts) => facts.hosts.flatMap(({ name }) => [...exits(facts, name), ...resets(facts, name)]),
+  find: (facts) => facts.hosts.flatMap((host) => [...exits(facts, host.name), ...resets(facts, host)]),
   next: () => [`read its last lines before that time: ${suggest`logs --since TIME`}`],
 }
 
 function exits(facts: Facts, name: string): Suspect[] {
   const life = facts.withEarlier('stop', 'start', 'exit').filter(({ host }) => host === name)
-  const sudden = life.filter(
-    ({ kind, atMs }, at) => kind === 'exit' && life[at - 1]?.kind !== 'stop' && atMs >= facts.recording.sinceMs,
-  )
+  const sudden = facts.on(name, 'exit').filter((exit) => {
+    const previous = life[life.indexOf(exit) - 1]
+    // A sampled log may lack the start after an earlier stop.
+    return previous?.kind !== 'stop' || !overlaps(previous, exit, 120_000)
+  })
   return bursts(sudden).map(({ fromMs, toMs, items }) => ({
     // The election follows.
     span: { fromMs, toMs: toMs + 5000 },
@@ -29,17 +32,23 @@ function exits(facts: Facts, name: string): Suspect[] {
   }))
 }
 
-/** The others have lost the member, and its host has booted without stopping it first. */
-function resets(facts: Facts, name: string): Suspect[] {
-  const life = facts.withEarlier('stop', 'start', 'boot').filter(({ host }) => host === name)
+/** The host has booted, or the kubelet has started a new container, without stopping the member first. */
+function resets(facts: Facts, { name, completeFromMs }: HostRecord): Suspect[] {
+  const life = facts.withEarlier('stop', 'ready', 'boot', 'respawn').filter(({ host }) => host === name)
   const missed = bursts(facts.about(name, 'peer-lost', 'leader-lost'))
-  const { completeFromMs = 0 } = facts.hosts.find((host) => host.name === name) ?? {}
-  return life.flatMap((boot, at): Suspect[] => {
-    const span = missed.find((each) => each.fromMs < boot.atMs && overlaps(each, boot, 30_000))
-    if (boot.kind !== 'boot' || ['stop', 'boot'].includes(life[at - 1]?.kind ?? '') || span === undefined) return []
+  return facts.on(name, 'boot', 'respawn').flatMap((sign): Suspect[] => {
+    if (['stop', 'boot'].includes(life[life.indexOf(sign) - 1]?.kind ?? '')) return []
+    const lost = missed.find((each) => each.fromMs < sign.atMs && overlaps(each, sign, 30_000))
+    const span = { fromMs: (lost ?? sign).fromMs, toMs: Math.max(lost?.toMs ?? 0, sign.atMs) }
     // A journal that is only in memory has lost the stop. Then only an election shows that there was none.
-    if (completeFromMs > span.fromMs && facts.effects(span).elections === 0) return []
-    const evidence = [`the others lost it at ${clockText(span.fromMs)}, and it booted at ${clockText(boot.atMs)}`]
-    return [{ span, hosts: [name], certainty: 'likely', message: `${name} went down without a shutdown`, evidence }]
+    const isSudden = lost !== undefined && (completeFromMs <= lost.fromMs || facts.effects(lost).elections > 0)
+    const isBoot = sign.kind === 'boot'
+    if (isBoot && !isSudden) return []
+    const evidence = [
+      lost && `the others lost it at ${clockText(lost.fromMs)}`,
+      `${isBoot ? 'it booted' : 'its container logged no stop, and a new one began'} at ${clockText(sign.atMs)}`,
+    ]
+    const message = isBoot ? `${name} went down without a shutdown` : `etcd on ${name} crashed or was killed`
+    return [{ span, hosts: [name], certainty: 'likely', message, evidence }]
   })
 }

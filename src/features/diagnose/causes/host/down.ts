@@ -12,7 +12,7 @@ export const memberDown: Cause = {
       const missed = during(bursts(facts.about(name, 'peer-lost', 'leader-lost')), facts.now)[0]
       const isStopped = member === 'stopped' && sample?.etcd === undefined
       if (!isStopped && !(gaps.includes('host') && missed !== undefined)) return []
-      const stop = facts.signs('stop').findLast(({ host }) => host === name)
+      const stop = facts.on(name, 'stop').at(-1)
       const evidence = [
         isStopped ? 'its service has no process' : 'its host does not answer by SSH',
         stop && `it was last stopped at ${clockText(stop.atMs)}`,

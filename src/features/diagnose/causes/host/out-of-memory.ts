@@ -7,15 +7,11 @@ export const outOfMemory: Cause = {
   finding: 'out-of-memory',
   find: (facts) =>
     facts.hosts.flatMap(({ name, sample }) => {
-      const exits = facts.on(name, 'exit', 'start')
+      const exits = [...facts.on(name, 'exit', 'start'), ...facts.about(name, 'peer-lost')]
       // The kernel's line may be about another etcd, as in a container.
       const kills = facts
-        .signs('oom-kill')
-        .filter(
-          (sign) =>
-            sign.host === name &&
-            (sign.name === undefined || (sign.name === 'etcd' && during(exits, sign, 30_000).length > 0)),
-        )
+        .on(name, 'oom-kill')
+        .filter((sign) => sign.name === undefined || (sign.name === 'etcd' && during(exits, sign, 30_000).length > 0))
       const limitBytes = sample?.etcd?.memoryLimitBytes
       return bursts(kills).map(({ fromMs, toMs }): Suspect => ({
         span: { fromMs, toMs: toMs + 5000 },

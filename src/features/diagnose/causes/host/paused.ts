@@ -2,7 +2,8 @@ import type { Cause, Suspect } from '../../cause.ts'
 import { hostsOf, type Facts } from '../../facts.ts'
 import { ranked } from '../../numbers.ts'
 import { absencesIn, type Absence } from '../../signs/absences.ts'
-import { hangs } from '../../signs/disks.ts'
+import { hangs, heldWrites } from '../../signs/disks.ts'
+import { mayBeQuota } from '../../signs/leftovers.ts'
 import { during, lengthMs, overlaps, type Span } from '../../spans.ts'
 import { listText, msText } from '../../wording.ts'
 
@@ -18,7 +19,8 @@ export const hostPaused: Cause = {
 function missed(facts: Facts): Suspect[] {
   return absencesIn(facts).flatMap((span) => {
     const line = `${listText(span.missedBy)} got no answer from it`
-    return stoodStill(facts, span) ? suspect(span.host, span, lengthMs(span) < 500 ? 'possible' : 'likely', line) : []
+    const certainty = lengthMs(span) < 500 || mayBeQuota(facts, span.host, lengthMs(span)) ? 'possible' : 'likely'
+    return stoodStill(facts, span) ? suspect(span.host, span, certainty, line) : []
   })
 }
 
@@ -28,7 +30,7 @@ function unnoticed(facts: Facts): Suspect[] {
     const [worst] = ranked(items, lengthMs)
     if (worst === undefined || lengthMs(worst) < 3000 || hostsOf(items).length > 1) return []
     const logged = facts.all.filter(({ atMs }) => atMs > worst.fromMs + 500 && atMs < worst.toMs - 500)
-    if (hostsOf(logged).includes(worst.host)) return []
+    if (hostsOf(logged).includes(worst.host) || waitedForDisk(facts, worst)) return []
     return suspect(worst.host, worst, 'possible', `a request took ${msText(lengthMs(worst))}, and only there`)
   })
 }
@@ -44,10 +46,12 @@ function suspect(host: string, span: Span, certainty: Suspect['certainty'], line
 }
 
 function stoodStill(facts: Facts, absence: Absence): boolean {
-  if (absence.own?.length !== 0) return false
   // A leader whose disk stalls may be silent too, but its connections stay alive.
-  const hasStalled = during(facts.signs('slow-fsync'), absence).some(({ host }) => host === absence.host)
-  const hangsNow =
-    overlaps(absence, facts.now, 60_000) && facts.hosts.some((host) => host.name === absence.host && hangs(host))
-  return absence.hasLostConnections || !(hasStalled || hangsNow)
+  return absence.own?.length === 0 && (absence.hasLostConnections || !waitedForDisk(facts, absence))
+}
+
+function waitedForDisk(facts: Facts, span: Span & { host: string }): boolean {
+  if (during(facts.on(span.host, 'slow-fsync'), span).length > 0) return true
+  const host = facts.hosts.find(({ name }) => name === span.host)
+  return host !== undefined && (heldWrites(host) > 0 || (hangs(host) && overlaps(span, facts.now, 60_000)))
 }

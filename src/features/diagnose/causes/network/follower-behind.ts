@@ -5,7 +5,7 @@ import { ranked } from '../../numbers.ts'
 import type { HostRecord, Metrics } from '../../recording.ts'
 import { linksIn } from '../../signs/links.ts'
 import { bursts, during } from '../../spans.ts'
-import { numberText } from '../../wording.ts'
+import { amountOf, numberText } from '../../wording.ts'
 
 export const followerBehind: Cause = {
   finding: 'follower-behind',
@@ -35,22 +35,15 @@ function lagging(facts: Facts, host: HostRecord): Suspect[] {
   // A member that gets nothing at all is cut off.
   if (host.member === 'no-leader' && rate(host, 'committed') === 0 && (link?.sentBytes ?? 0) < 20_000) return []
   const evidence = [
-    `it lacked ${numberText(Math.max(0, first))} entries at the start of the sample, and ${numberText(last)} at its end`,
+    `it lacked ${amountOf(Math.max(0, first), 'entry', 'entries')} at the start of the sample, and ${numberText(last)} at its end`,
     link &&
       link.queuedBytes > 0 &&
       `${link.host} delivered ${bytesText(link.sentBytes)} to it meanwhile, and has ${bytesText(link.queuedBytes)} queued`,
     during(facts.about(host.name, 'buffer-full'), facts.now).length > 0 && 'the leader drops messages to it',
     (host.after?.figures.receivesSnapshot ?? 0) > 0 && 'it is receiving a snapshot',
   ]
-  return [
-    {
-      span: facts.now,
-      hosts: [host.name],
-      certainty: 'certain',
-      message: `${host.name} does not catch up with the leader`,
-      evidence,
-    },
-  ]
+  const message = `${host.name} does not catch up with the leader`
+  return [{ span: facts.now, hosts: [host.name], certainty: 'certain', message, evidence }]
 }
 
 /** One snapshot is normal for a member that is new or was away. */

@@ -1,35 +1,43 @@
 import { suggest } from '#base/suggest.ts'
-import type { Cause } from '../../cause.ts'
+import type { Cause, Suspect } from '../../cause.ts'
+import type { Facts } from '../../facts.ts'
 import { sum } from '../../numbers.ts'
-import { commonEnds, linksIn } from '../../signs/links.ts'
+import { hintsFromCounter } from '../../signs/leftovers.ts'
+import { judgedLinks, linksIn } from '../../signs/links.ts'
 import { listText } from '../../wording.ts'
 
 export const packetLoss: Cause = {
   finding: 'packet-loss',
   victimOf: ['member-down'],
-  find(facts) {
-    // A link that delivers nothing is cut.
-    const links = linksIn(facts).filter(({ sentBytes }) => sentBytes > 0)
-    const bad = links.filter(({ resent, segments }) => resent >= 2 && resent >= 0.02 * segments)
-    if (sum(bad, ({ resent }) => resent) < 6) return []
-    const hosts = commonEnds(
-      bad,
-      links.filter((link) => !bad.includes(link) && link.segments >= 80),
-    )
-    const evidence = bad.map(
-      ({ host, peer, resent, segments }) => `${host} had to repeat ${resent} of ${segments} packets to ${peer}`,
-    )
-    return [
-      {
-        span: facts.now,
-        hosts,
-        certainty: 'likely',
-        message: `the network of ${listText(hosts)} loses packets`,
-        evidence,
-      },
-    ]
-  },
+  find: (facts) => [...present(facts), ...past(facts)],
   next: () => [
     `check the cable, the switch, the firewall and the MTU; for the counters: ${suggest`exec -- ip -s link`}`,
   ],
+}
+
+function present(facts: Facts): Suspect[] {
+  const { bad, hosts } = judgedLinks(facts, ({ resent, segments }) => resent >= 2 && resent >= 0.02 * segments, 80)
+  if (sum(bad, ({ resent }) => resent) < 6) return []
+  const evidence = bad.map(
+    ({ host, peer, resent, segments }) => `${host} had to repeat ${resent} of ${segments} packets to ${peer}`,
+  )
+  const message = `the network of ${listText(hosts)} loses packets`
+  return [{ span: facts.now, hosts, certainty: 'likely', message, evidence }]
+}
+
+/** Linux waits at least this long before it repeats the last packet. */
+const resendMs = 200
+
+function past(facts: Facts): Suspect[] {
+  const links = linksIn(facts)
+  return hintsFromCounter(
+    facts,
+    ({ name }) => sum(links, ({ peer, resentEver }) => (peer === name ? resendMs * resentEver : 0)),
+    (host, ownMs, othersMs) => ({
+      message: `the network lost packets to ${host}`,
+      evidence: [
+        `the open connections have repeated ${ownMs / resendMs} packets to it, and ${othersMs / resendMs} to others`,
+      ],
+    }),
+  )
 }
