@@ -35,13 +35,15 @@ try {
   const writes: Write[] = []
   const writingWhile = async (phase: Write['phase'], work: () => Promise<unknown>): Promise<void> => {
     const [writer, startMs] = [new Scene(site), performance.now()]
+    scene.atEnd(() => writer.end())
     writer.repeat({ workers: 4, pauseMs: 30 }, async (turn) => {
       const begunMs = performance.now()
       await put(kv, `/bench/${turn % 100}`, 1000).finally(() =>
         writes.push({ phase, second: Math.floor((begunMs - startMs) / 1000), tookMs: performance.now() - begunMs }),
       )
     })
-    await work().finally(() => writer.end())
+    await work()
+    await writer.end()
   }
   await writingWhile('warm-up', () => sleep(5000))
   for (let round = 0; round < rounds; round++) {

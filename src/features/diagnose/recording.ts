@@ -6,7 +6,6 @@ import { values as is } from '#observe/parse/values.ts'
 // field takes free text.
 
 const amount = z.number().min(0).max(1e19)
-const counter = amount.default(0)
 const time = z.number().min(0).max(1e14)
 const word = is.word
 const prefix = is.matching(/^[\w./:-]{0,120}$/)
@@ -48,7 +47,7 @@ export const figureNames = [
   'hasLeader', 'isLeader', 'committed', 'applied', 'pending', 'keys', 'revision', 'compacted',
   'compactedAtS', 'sizeBytes', 'inUseBytes', 'quotaBytes', 'watchers', 'slowWatchers', 'watchEvents', 'leasesExpired',
   'leasesRenewed', 'reads', 'logins', 'sentBytes', 'memoryBytes', 'cpuS', 'startedAtS', 'descriptors',
-  'mostDescriptors', 'receivesSnapshot', 'walWrites', 'quickWalWrites',
+  'mostDescriptors', 'receivesSnapshot',
 ] as const
 
 /** Each bucket counts all samples up to its edge in milliseconds. */
@@ -56,7 +55,7 @@ const histogram = z.object({ buckets: list(z.tuple([amount, amount]), 40), sumMs
 
 export const metricsSchema = z.object({
   atMs: time,
-  figures: z.object(Object.fromEntries(figureNames.map((name) => [name, counter])) as Record<Figure, typeof counter>),
+  figures: z.object(Object.fromEntries(figureNames.map((name) => [name, amount])) as Record<Figure, typeof amount>),
   disk: z.object({ fsync: histogram, commit: histogram }),
 })
 
@@ -71,7 +70,7 @@ const traffic = z.object({
   segments: amount,
   resent: amount,
   /** Since the connections were opened. */
-  resentEver: counter,
+  resentEver: amount.default(0),
   roundTripMs: amount,
 })
 

@@ -32,8 +32,6 @@ const sources: Record<Figure, string> = {
   descriptors: 'process_open_fds',
   mostDescriptors: 'process_max_fds',
   receivesSnapshot: 'etcd_network_snapshot_receive_inflights_total',
-  walWrites: 'etcd_disk_wal_write_duration_seconds_count',
-  quickWalWrites: 'etcd_disk_wal_write_duration_seconds_bucket le="1.024"',
 }
 
 export async function readMetrics(

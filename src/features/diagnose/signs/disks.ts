@@ -35,11 +35,6 @@ export function hangs(host: HostRecord): boolean {
   return host.sample?.etcd?.blockedShare === 1 && (fsync === undefined || countOf(fsync) === 0)
 }
 
-/** A frozen file system holds up the write before the fsync. etcd logs nothing about that, but counts it from 3.5 on. */
-export function heldWrites({ after }: HostRecord): number {
-  return after === undefined ? 0 : after.figures.walWrites - after.figures.quickWalWrites
-}
-
 /** The number of samples above a time. */
 export function countAbove(histogram: Histogram, ms: number): number {
   return countOf(histogram) - (histogram.buckets.findLast(([edgeMs]) => edgeMs <= ms)?.[1] ?? 0)

@@ -1,4 +1,5 @@
 import { suggest } from '#base/suggest.ts'
+import { notableBytes } from '#etcd/quota.ts'
 import { historyGrows } from '#features/status/api.ts'
 import type { Cause } from '../../cause.ts'
 import type { Facts } from '../../facts.ts'
@@ -18,9 +19,10 @@ export const compactionStopped: Cause = {
     const { revision, compacted, compactedAtS, keys, inUseBytes, quotaBytes } = figures
     const history = { revisions: revision - compacted, keys, compactedAtMs: 1000 * compactedAtS }
     // A restart loses the time of the last compaction, and kube-apiserver compacts only every 5 minutes.
-    const mayCompact =
-      facts.recording.compactsItself ||
-      ((compacted > 0 || isKubernetes(facts)) && facts.now.toMs - 1000 * figures.startedAtS < 900_000)
+    const isYoung = facts.now.toMs - 1000 * figures.startedAtS < 900_000
+    // Any client of a new cluster may still compact, and a small history can wait for that.
+    const isSmall = inUseBytes < notableBytes(quotaBytes) / 4
+    const mayCompact = facts.recording.compactsItself || (isYoung && (compacted > 0 || isKubernetes(facts) || isSmall))
     const hasStopped =
       !mayCompact && historyGrows({ history, dbSizeInUseBytes: inUseBytes, quotaBytes }, facts.now.toMs)
     const fillsQuota = history.revisions > 2 * keys && ratio(inUseBytes, quotaBytes) >= 0.5

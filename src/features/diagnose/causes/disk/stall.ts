@@ -2,7 +2,7 @@ import { countText } from '#ui/units.ts'
 import type { Cause, Suspect } from '../../cause.ts'
 import { countOf, hostsOf, longestMs, type Facts, type Sign } from '../../facts.ts'
 import { highest, sum } from '../../numbers.ts'
-import { countAbove, hangs, heldWrites } from '../../signs/disks.ts'
+import { countAbove, hangs } from '../../signs/disks.ts'
 import { isInvolved, mayBeQuota } from '../../signs/leftovers.ts'
 import { bursts, during, type Burst } from '../../spans.ts'
 import { listText, msText } from '../../wording.ts'
@@ -51,12 +51,13 @@ function hanging(facts: Facts): Suspect[] {
   }))
 }
 
+/** A frozen file system holds up the write before the fsync, and etcd logs nothing about that. */
 function counted(facts: Facts): Suspect[] {
   return facts.hosts.flatMap((host) => {
-    const count = heldWrites(host) + (host.after ? countAbove(host.after.disk.commit, 4096) : 0)
+    const count = host.after ? countAbove(host.after.disk.commit, 2048) : 0
     if (count === 0) return []
     const message = `the disk of ${host.name} stalled`
-    const evidence = [`since its start, ${countText(count, 'write')} hung for seconds, as on a frozen file system`]
+    const evidence = [`since its start, ${countText(count, 'commit')} took over 2 s, as on a frozen file system`]
     return facts.incidents
       .filter((span) => isInvolved(facts, host, span))
       .slice(-count)

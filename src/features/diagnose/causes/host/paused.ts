@@ -2,7 +2,7 @@ import type { Cause, Suspect } from '../../cause.ts'
 import { hostsOf, type Facts } from '../../facts.ts'
 import { ranked } from '../../numbers.ts'
 import { absencesIn, type Absence } from '../../signs/absences.ts'
-import { hangs, heldWrites } from '../../signs/disks.ts'
+import { hangs } from '../../signs/disks.ts'
 import { mayBeQuota } from '../../signs/leftovers.ts'
 import { during, lengthMs, overlaps, type Span } from '../../spans.ts'
 import { listText, msText } from '../../wording.ts'
@@ -53,5 +53,5 @@ function stoodStill(facts: Facts, absence: Absence): boolean {
 function waitedForDisk(facts: Facts, span: Span & { host: string }): boolean {
   if (during(facts.on(span.host, 'slow-fsync'), span).length > 0) return true
   const host = facts.hosts.find(({ name }) => name === span.host)
-  return host !== undefined && (heldWrites(host) > 0 || (hangs(host) && overlaps(span, facts.now, 60_000)))
+  return host !== undefined && hangs(host) && overlaps(span, facts.now, 60_000)
 }
