@@ -46,6 +46,9 @@ function writeChange(
   { service, mustStayDisabled }: { service: string; mustStayDisabled: boolean },
 ): EtcdChange {
   const change = putFiles(observed, host, `write ${wrong.map((file) => file.path).join(', ')}`, wrong)
+  // systemd reads the environment file at each start, without a reload.
+  const isCurrent = on.unit.loaded && on.unit.enabled && !on.unit.needsReload
+  if (isCurrent && wrong.every(({ path }) => path.endsWith('.env'))) return change
   const isNew = !on.unit.loaded && wrong.some(({ path }) => path.endsWith('.service') && !on.files.has(path))
   const enable = isNew ? 'enable-new' : 'enable'
   return {
