@@ -8,7 +8,6 @@ import { closedLogin } from '../auth/closed-login.ts'
 import type { Login } from '../auth/login.ts'
 import type { HostKeyCheck } from '../known-hosts/host-key.ts'
 import { saveRoundTrips } from './login-round-trips.ts'
-import { lowerPacketCost } from './packet-cost.ts'
 
 /** Checks the host key and logs in on a new connection. Returns 'dropped' if sshd closed it before its first line. */
 export async function handshake(
@@ -78,7 +77,6 @@ export async function handshake(
     },
   })
   saveRoundTrips(client)
-  lowerPacketCost(client, socket)
   socket.once('data', (bytes: Buffer) => (firstLine = bytes.toString('latin1', 0, 100)))
   try {
     const outcome = await promise
