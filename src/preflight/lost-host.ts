@@ -24,7 +24,7 @@ export function waysWithout(cluster: Cluster, name: NodeName, observed: Observed
   const lost = lostHosts(cluster, observed)
   if (lost.length === cluster.nodes.length)
     return [
-      `if the hosts have new addresses: ${suggest`change-ip --map OLD=NEW,…`}`,
+      `if the hosts have new addresses: ${suggest`change-ip --map OLD=NEW,\u2026`}`,
       `if all hosts are permanently lost: enter new ones in the inventory, then ${suggest`recover --gone ${lost.join(',')} --from SNAPSHOT`}`,
     ]
   if (isQuorumLost(cluster, lost, observed)) return [recoverAdvice(lost)]

@@ -29,7 +29,7 @@ function maskedUnit({ service }: Cluster, name: NodeName, { unit }: ReachedHost)
     warningOn(name, {
       code: 'unit-masked',
       message: `${service.name}.service is masked: up removes the mask and starts the member`,
-      next: `to keep the member stopped, run up for the other nodes only: ${suggest`up --on NODE,…`}`,
+      next: `to keep the member stopped, run up for the other nodes only: ${suggest`up --on NODE,\u2026`}`,
     }),
   ]
 }
