@@ -85,17 +85,21 @@ function answerOfStatus(status: ClusterStatus, { isAuthOn, isPaused }: Pick<Mode
     ...warnings.filter(({ isError, needsAttention }) => isError ?? needsAttention),
     ...members.filter(({ health }) => health !== 'healthy'),
   ]
-  // For these findings, only the text of `status` names a command.
+  // `status` leaves these conclusions to its reader.
   const implied = [
     ...(certificatesDue.length > 0 ? [nightlyRun] : []),
     ...(members.some(({ health }) => health === 'stopped') ? [['start']] : []),
-    ...(drift.changes.length > 0 && !isWaiting ? [['up']] : []),
+    ...(drift.changes.length + (status.auth?.differences.length ?? 0) > 0 && !isWaiting ? [['up']] : []),
   ]
   const isExplained = findings.length + implied.length === 0 && (isWaiting || !isAuthOn)
   return {
     isDone: status.exitCode === 0 || (status.exitCode === 4 && isExplained),
     codes: [...drift.refused, ...warnings].flatMap(({ code }) => code ?? []),
-    suggestions: [...suggestionsIn(findings), ...implied, ...suggestionsIn([warnings, status.deliveries])],
+    suggestions: [
+      ...suggestionsIn(findings),
+      ...implied,
+      ...suggestionsIn({ ...status, warnings, operation: null, drift: null }),
+    ],
     text: JSON.stringify([findings, drift.changes, certificatesDue, warnings]),
   }
 }

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import type { ClusterStatus } from '#features/status/model.ts'
@@ -6,7 +6,7 @@ import { copyFolder } from '../integration/support/site.ts'
 import { cache } from '../lab/folders.ts'
 import { onHost } from '../lab/lab.ts'
 import { mustRun } from '../lab/process.ts'
-import { lineOf, nightlyRun } from './advice.ts'
+import { lineOf } from './advice.ts'
 import { decisionProblems, hostProblems, logProblems, openings } from './checks.ts'
 import { backupProblems } from './copies.ts'
 import { failIfAny, membersOf, type Model } from './model.ts'
@@ -52,7 +52,8 @@ export async function walk({ seed, mirror, next, onPassed }: Walking): Promise<s
   } finally {
     await world.clients.end()
   }
-  rmSync(folder, { recursive: true })
+  for (const name of readdirSync(folder))
+    if (!/^step.*\.(log|json)$/.test(name)) rmSync(join(folder, name), { recursive: true })
   return undefined
 }
 
@@ -61,8 +62,6 @@ async function formCluster(world: World): Promise<void> {
   await turn.reach(['up'])
   await turn.reach(['backup', 'now', '--on', 'node1'])
   for (const name of ['ben', 'nightly'] as const) copyFolder(turn.controller.folder, world.controllers[name].folder)
-  turn.handOver()
-  await turn.reach(nightlyRun)
   await remember(turn)
 }
 

@@ -47,7 +47,7 @@ export const teamMoves: readonly Move[] = [
     commands: { 'state fetch': 8 },
     play(turn) {
       turn.controller.empty()
-      const args = ['state', 'fetch', `deploy@${labHost(turn.member).address}`, '--key', stateFiles.key]
+      const args = ['state', 'fetch', `deploy@${labHost(turn.member).address}`, '--ssh-key', stateFiles.key]
       return turn.reach(args, { isLocal: true, isSilent: true })
     },
   },
