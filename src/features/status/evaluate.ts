@@ -1,3 +1,4 @@
+import { suggestionsIn, type Suggesting } from '#base/suggest.ts'
 import { traitsOf } from '#engine/operation-traits.ts'
 import { failuresSurvived, quorumOf, type Voter } from '#etcd/quorum.ts'
 import { quotaOf } from '#etcd/quota.ts'
@@ -9,6 +10,7 @@ import { ownershipOf } from '#observe/foreign/ownership.ts'
 import { memberCertificates } from '#observe/member-certificates.ts'
 import { reachedHosts, type ReachedHost } from '#observe/state.ts'
 import type { StatusSection } from '#session/status-section.ts'
+import { noColors } from '#ui/colors.ts'
 import { judge, votes, type Judged } from './health.ts'
 import { brokenLinks, links } from './links.ts'
 import { loginWarnings } from './login.ts'
@@ -60,7 +62,14 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     ...(Object.assign({}, ...parts.map(({ json }) => json)) as SectionsJson),
     warnings: warnings.map((warning) => ({ ...warning, host: warning.host ?? null })),
   }
-  return { ...status, exitCode: exitCodeFor(status, sections) }
+  return { ...status, ...adviceOf(status, sections), exitCode: exitCodeFor(status, sections) }
+}
+
+/** The keys of a section have only facts, such as a backup that is due. Its advice is in its lines. */
+function adviceOf(status: Omit<ClusterStatus, 'exitCode'>, sections: readonly StatusSection[]): Suggesting {
+  const found = sections.flatMap((section) => section.lines(status, noColors)).flatMap(suggestionsIn)
+  const distinct = new Map(found.map(({ line, args }) => [line, [...args]]))
+  return distinct.size === 0 ? {} : { suggestions: [...distinct.values()] }
 }
 
 /** For a host that could not be read, `pki/` decides. */

@@ -14,7 +14,7 @@ import type { CertificateStatus } from '#observe/member-certificates.ts'
  * The object that `etcd-deploy status --json` prints. `null` always means unknown. New keys may be added at any time.
  * `v` increases with incompatible changes.
  */
-export interface ClusterStatus extends SectionsJson {
+export interface ClusterStatus extends SectionsJson, Suggesting {
   v: 1
   type: 'status'
   cluster: string

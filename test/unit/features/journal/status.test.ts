@@ -91,3 +91,8 @@ test('a span begins with a good backup, and ends at a gap', () => {
     { fromRevision: 5, toRevision: 20, toTime: '2026-11-21T11:10:00Z' },
   ])
 })
+
+test('the JSON has the advice that the text gives for a lag', () => {
+  expect(statusWith([[segment('1-5', 301), copied]]).suggestions).toEqual([['backup', 'now']])
+  expect(statusWith([[segment('1-5', 20), copied]]).suggestions).toBeUndefined()
+})
