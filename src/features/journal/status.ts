@@ -99,7 +99,9 @@ function journalStatus(facts: StatusFacts, hosts: readonly HostJournal[], everyS
   const revision = highest(segments.map(({ last }) => last))
   const backup = highest(hosts.map(({ backups }) => backups.get(clusterId ?? '') ?? 0))
   const reach = reachFrom(spansOf(segments), backup)
-  const resumes = segments.map(({ after }) => after).filter((after) => after > reach)
+  const later = segments.filter(({ after }) => after > reach)
+  const isNew = later.every(({ fromMs }) => Math.abs(nowS - fromMs / 1000) <= allowedLagS(everySeconds))
+  const resumes = isNew && awaitsTurn(hosts, clusterId ?? '', reach) ? [] : later.map(({ after }) => after)
   return {
     everySeconds,
     revision: savedS === 0 ? null : revision,
@@ -111,6 +113,19 @@ function journalStatus(facts: StatusFacts, hosts: readonly HostJournal[], everyS
       backup === 0 || resumes.length === 0 ? null : { from: reach + 1, to: resumes.reduce((a, b) => Math.min(a, b)) },
     notAsked,
   }
+}
+
+/**
+ * A host without a backup begins its journal at the present revision, and the others save the earlier ones when their
+ * turn comes. But if one of those has skipped the revisions after `reach`, etcd no longer has them.
+ */
+function awaitsTurn(hosts: readonly HostJournal[], clusterId: string, reach: number): boolean {
+  const startsOf = ({ segments, backups }: HostJournal): number[] => [
+    ...segments.flatMap((segment) => (segment.clusterId === clusterId ? segment.after : [])),
+    ...[backups.get(clusterId) ?? []].flat(),
+  ]
+  const earlier = hosts.filter((host) => startsOf(host).some((start) => start <= reach))
+  return earlier.every((host) => host.failed === undefined && highest(startsOf(host)) <= reach)
 }
 
 function highest(numbers: readonly number[]): number {

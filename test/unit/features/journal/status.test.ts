@@ -15,6 +15,7 @@ const id = statusOf(reading()).clusterId ?? ''
 
 const segment = (range: string, ageS: number, clusterId = id): string =>
   `segment 9 ${clusterId}-${range}-${nowS - 7200}-${nowS - ageS}-0123456789abcdef-node-1.journal.gz`
+const begun = (range: string): string => segment(range, 1).replace(String(nowS - 7200), String(nowS - 1))
 const copied = `copied ${id} ${nowS}`
 
 function statusWith(listings: string[][], installedS = 86_400) {
@@ -49,6 +50,10 @@ test.each<[string, string[][], object, number]>([
   ['copies that lag', [[segment('1-5', 1)]], { lags: false, copyLags: true }, 4],
   ['a gap', [[`backup ${id} 3`, segment('1-5', 99), segment('8-9', 1), copied]], { gap: { from: 6, to: 8 } }, 4],
   ['a gap that another host fills', [[`backup ${id} 3`, segment('1-5', 99), segment('8-9', 1)], [segment('4-8', 1), copied]], { gap: null }, 0],
+  ['a new host, before the turn of the others', [[`backup ${id} 3`, segment('1-5', 30)], [begun('8-8'), copied]], { gap: null }, 0],
+  ['a new host, before the first run after a backup', [[`backup ${id} 3`], [begun('8-8'), copied]], { gap: null }, 0],
+  ['a new gap that no host can fill', [[`backup ${id} 3`, segment('1-5', 99), begun('8-9'), copied], [segment('1-5', 30)]], { gap: { from: 6, to: 8 } }, 4],
+  ['a gap that another host has not filled in time', [[`backup ${id} 3`, segment('1-5', 9000)], [segment('8-9', 1), copied]], { gap: { from: 6, to: 8 } }, 4],
   ['a gap before the newest backup', [[`backup ${id} 3`, segment('1-5', 99), segment('8-9', 1)], [`backup ${id} 8`, copied]], { gap: null }, 0],
 ])('%s', (_, listings, journal, exitCode) => {
   expect(statusWith(listings)).toMatchObject({ journal, exitCode })
