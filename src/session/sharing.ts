@@ -1,4 +1,4 @@
-import type { ExitCode } from '#base/errors.ts'
+import type { DeployError, ExitCode } from '#base/errors.ts'
 import type { Emit } from '#engine/events.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { FileEdit } from '#inventory/source/file-edit.ts'
@@ -39,6 +39,8 @@ export type FetchingSession = Pick<Session, 'cluster' | 'state' | 'connections' 
 
 /** The shared state during one run. */
 export interface Sharing {
+  /** Why the state of the hosts was not fetched. It may say that a secret of this controller was replaced. */
+  readonly notFetched: DeployError | undefined
   /**
    * Called before a run makes the hosts match the inventory: all of it, or only its certificates. Refuses if the state
    * could not be stored, and asks before the run undoes the inventory of another administrator.

@@ -11,11 +11,13 @@ type Secrets = ReadonlyMap<string, Secret>
 
 /** Refuses a secret that an administrator has replaced, unless the user allows it. */
 export async function refuseReplacedSecrets(
-  { cluster, state, ask }: Pick<Session, 'cluster' | 'state' | 'ask'>,
+  { cluster, state, ask, sharing }: Pick<Session, 'cluster' | 'state' | 'ask' | 'sharing'>,
   secrets: Secrets,
   { mayAsk }: { mayAsk: boolean },
 ): Promise<void> {
   if (cluster.state === undefined) return
+  // Only a repair gets this far without the state.
+  if (!mayAsk && secrets.size > 0 && sharing?.notFetched !== undefined) throw sharing.notFetched
   for (const [path, secret] of secrets) {
     const replaced = await replacementOf(await state.openPki(), path, secret)
     if (replaced === undefined) continue

@@ -35,7 +35,10 @@ export async function restoredUsers(
     : found
   const kept = needsPassword(cluster) ? await keptOnHosts(session, store, sources.present) : undefined
   const asks = sources.present?.isOn !== true || kept?.length === 0
-  const passwords = auth ? await passwordsAtHand(auth, store, found.data, asks ? reveal : silentReader()) : new Map()
+  const notFetched = session.sharing?.notFetched
+  // Without the newest state, any password of this controller may be a replaced one.
+  const read: RevealSecret = notFetched ? () => Promise.reject(notFetched) : asks ? reveal : silentReader()
+  const passwords = auth ? await passwordsAtHand(auth, store, found.data, read) : new Map()
   const known: Knowledge = { ...sources, auth, passwords, kept }
   return { ...known, ...(await decideUsers(known)) }
 }

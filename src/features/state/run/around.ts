@@ -74,7 +74,8 @@ async function fetchAndWork(
     const code = await ifUpToDate(session, parts, work)
     if (code !== 'outdated') return code
   }
-  keeper.obstacle = await obstacleOf(session, parts)
+  keeper.notFetched = await obstacleOf(session, parts)
+  keeper.obstacle = keeper.notFetched
   await keeper.begin(await standingAfterFetch(session.cluster, command))
   await reportOutdated(keeper, parts, { command, options })
   if (keeper.obstacle !== undefined && keeper.isRescue) warnOfObstacle(session, keeper.obstacle)

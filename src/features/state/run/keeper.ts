@@ -30,6 +30,7 @@ export class Keeper implements Sharing, LockKeeper {
   readonly inventory: RunInventory
   /** Why no state can be stored in this run. */
   obstacle: DeployError | undefined
+  notFetched: DeployError | undefined
   /** The run makes the hosts match the inventory. */
   isApplying = false
   readonly #command: string
