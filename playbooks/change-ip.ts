@@ -20,7 +20,7 @@ import {
   type Playbook,
 } from 'etcd-deploy'
 
-/** The new host of a member may only have its data. */
+/** Installs accounts and binaries too, because a member's new host may have nothing but a copy of its data. */
 const files = [accounts, directories, binaries, discardRollbackFiles, certificates]
 
 const first: AddressStage = {

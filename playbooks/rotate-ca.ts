@@ -71,7 +71,7 @@ export function withLocalNames(playbook: Playbook): Playbook {
   const stages = playbook.stages.map((stage, index, all): typeof stage => ({
     ...stage,
     steps: [...stage.steps, etcdctl, backupTimers],
-    // A run that was interrupted after its last restart must still install the script.
+    // The last stage also needs the current `etcdctl` script, which a run interrupted after its last restart lacks.
     reached: (desired, observed) =>
       stage.reached(desired, observed) && (index < all.length - 1 || etcdctl.next(desired, observed).length === 0),
   }))

@@ -56,7 +56,7 @@ export class DeployError extends Error {
     this.answered = withoutOwnNoise(facts.answered)
     this.next = facts.next === undefined ? [] : [facts.next].flat()
     this.exitCode = facts.exitCode ?? exitCode.failed
-    // An error that is made from another one may have another exit code, so a general code is not taken over.
+    // Derive a general code from the exit code, because `facts` may be copied from an error with another exit code.
     this.code = specificCode(facts) ?? generalCode(this.exitCode)
   }
 }

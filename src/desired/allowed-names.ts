@@ -9,7 +9,7 @@ export function peerCommonName({ nodes }: Cluster, usual: string): string {
   return allowed.includes(usual) ? usual : (allowed[0] ?? usual)
 }
 
-/** The name that a certificate with these names lacks to be admitted at the client or peer port: none or one. */
+/** Returns one name to add to a certificate, if none of `names` matches the port's `…-cert-allowed-hostname`. */
 export function admittingNames(
   { nodes }: Pick<Cluster, 'nodes'>,
   port: 'client' | 'peer',

@@ -36,7 +36,7 @@ export function leafRequests(cluster: Cluster, hosts: ReadonlyMap<string, Reache
     return (['server', 'peer'] as const).map((kind) => {
       // etcd's gateway connects to the client port with the server certificate.
       const all = [...names, ...admittingNames(cluster, kind === 'peer' ? 'peer' : 'client', names)]
-      // It uses the peer certificate instead if a signer signs only the servers.
+      // If a signer signs only server certificates, the gateway connects with the peer certificate instead.
       if (kind === 'peer' && isServerCaApart(cluster, undefined)) all.push(...admittingNames(cluster, 'client', all))
       const request = { ...common, ...sansOf(all), kind, name }
       if (kind === 'server') return { ...request, cn, spare: spareNames(all, needed.server) }

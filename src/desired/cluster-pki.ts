@@ -36,9 +36,11 @@ export interface PkiOptions {
   caChange?: CaChange
   /** Replaces revoked certificates of members, with which they could not connect to the others after a restart. */
   replacesRevoked?: boolean
-  /** A bootstrap is that of a new cluster, not a restore. */
+  /** If the run bootstraps a cluster, it is a new empty one, not a restored one. */
   isFirstUp?: boolean
-  /** A recovery asks a signer only for certificates that members need to run: it may depend on this cluster. */
+  /**
+   * A recovery requests only the certificates that members need, because the signer may itself depend on this cluster.
+   */
   isRecovery?: boolean
 }
 
@@ -91,7 +93,7 @@ export class ClusterPki {
       return requests.flatMap((request) => {
         const leaf = store.leaf(request.name, request.kind)
         if (isClientRevoked(store, request)) return []
-        // A member cannot do without its certificates, but a new client must wait for `up`.
+        // Issue missing certificates of members and of the admin. Those of new clients are left to `up`.
         if (leaf === undefined)
           return store.canSign(request.kind) && (request.kind !== 'client' || request.name === adminName)
             ? [request]
@@ -152,7 +154,10 @@ export class ClusterPki {
     return isLeft && (isClient || store.leaf(name, kind) !== undefined)
   }
 
-  /** A certificate that works is replaced only if no person must sign first, and no member waits for the signer. */
+  /**
+   * Whether to replace a signer's certificate. One that still works is kept if a new one would make the run wait for a
+   * person, or delay a repair.
+   */
   #replacesSigned(store: PkiStore, request: NamedRequest, fit: ReturnType<typeof fitOf>, isHealthy: boolean): boolean {
     const { isRecovery, caChange } = this.#options
     if (fit === 'unusable') return true

@@ -11,9 +11,9 @@ import { adminName, type NamedRequest } from './certificate-requests.ts'
 import { usableClients } from './revoked-clients.ts'
 
 /**
- * Whom the peer port admits. etcd applies no roles there, so an admitted client can read and change everything.
- * `by settings`: the inventory limits the port by names itself, but these clients have one of them, or some members
- * have no limit.
+ * Whom the peer port admits. etcd applies no roles there, so an admitted client can read and change everything. `by
+ * settings`: the inventory restricts the port to certain names, but the listed `clients` have such a name, or the
+ * `unlimited` members lack the restriction.
  */
 export type PeerPort =
   | { admits: 'members' }

@@ -31,8 +31,8 @@ export function mayStillBeMember(cluster: Cluster, member: RecordedMember, obser
 }
 
 /**
- * Whether a node is no member according to `pki/`, for when etcd reports no list. Any trace of a member on its host
- * counts for more, as `pki/` may be an older copy.
+ * Whether a node has not joined yet according to `pki/`, for when etcd reports no member list. Returns false if its
+ * host has any trace of a member, because `pki/` may be outdated.
  */
 export function isNoMemberYet(
   cluster: Cluster,

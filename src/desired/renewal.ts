@@ -42,7 +42,7 @@ export function isExpiring(
   now: Date,
 ): boolean {
   if (lastThird !== true) return daysLeft(certificate, now) < withinDays
-  // The successor of a certificate that ends with its CA would last no longer.
+  // Do not renew a certificate that expires with its CA, because the new one would expire at the same time.
   const gains = store.canSign(kind) && certificate.notAfter < store.ca(store.generation, kind).notAfter
   const isByHand = store.signing.isByHand && isSignedElsewhere(store, { kind })
   return gains && (isByHand ? isRequestDue : isInLastThird)(certificate, now)

@@ -30,7 +30,7 @@ export interface DesiredState {
   keepsSecrets?: boolean
   /** The file with the password of root, if a host may need it and it is at hand. */
   rootPassword?: Secret<Uint8Array> | undefined
-  /** Set if restored data has another password of root, which this certificate replaces. */
+  /** A certificate for logging in as root to reset root's password, if the restored data has a different one. */
   throwawayRoot?: ThrowawayRoot
   members: ReadonlyMap<NodeName, DesiredMember>
   /** The hosts selected by `--on`. A step must choose among these, as the engine drops changes of other hosts. */

@@ -21,7 +21,7 @@ let lastId = 0
 
 /** Applies a wave in parallel, with one command per host. A failed change stops only its own host's later changes. */
 export async function apply<S>(applier: Applier, wave: Wave<S>, waveNumber: number): Promise<Applied> {
-  // Its failure is none of a host.
+  // Store the shared state before the wave, so that a failure is not reported as the failure of a host.
   if (applier.fence?.keeper !== undefined) await applier.fence.keeper.beforeChange()
   const numbered = wave.map((change) => ({ change, id: `c${++lastId}` }))
   applier.emit({

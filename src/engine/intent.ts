@@ -59,7 +59,7 @@ export async function withdrawIntent(intent: Intent, context: Writer): Promise<v
   }
 }
 
-/** Commands trust the local record, so the claim of a host stays on the hosts. */
+/** Writes the local record, unless it is an unconfirmed record from a host: later commands trust the local one. */
 function keepLocally({ local }: Intent, operation: OperationRecord): Promise<void> {
   return operation.claimed === true ? local.remove() : local.write(operation)
 }

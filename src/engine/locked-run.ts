@@ -139,7 +139,7 @@ export async function runLocked<W, S, T>(
       record(event)
       if (event.type !== 'change-end' || event.outcome !== 'done' || --running > 0) return
       if (!readsAll || outside.length === 0) return
-      // The command of this wave still reads its own hosts.
+      // Read only the hosts outside the wave. The others are read by the command that changes them.
       others = observe({ ...context, probes }, outside)
       // Awaited after the wave, which may fail first.
       others.catch(() => {})

@@ -17,7 +17,10 @@ export interface RunContext {
   on?: ReadonlySet<string> | undefined
   /** `next` passes the current pause only, `all` passes every pause. */
   pauses?: 'next' | 'all' | undefined
-  /** Does the work of a pause for the user, and returns true if the run continues. `isPassed`: the user wants it to. */
+  /**
+   * Does the user's work at a pause, and returns true if the run may continue. `isPassed`: the user has asked to
+   * continue past this pause.
+   */
   atPause?: ((isPassed: boolean) => Promise<boolean>) | undefined
   /** The record of an operation with several stages. */
   intent?: Intent | undefined

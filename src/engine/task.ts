@@ -13,7 +13,7 @@ export async function task<T>(
   const end = (outcome: 'done' | 'failed'): void =>
     emit({ type: 'task-end', id, what, outcome, durationMs: Math.round(performance.now() - begunMs) })
   let dueMs = 0
-  // A transfer reports each packet.
+  // Emit at most ten events a second, because a transfer calls this for each packet.
   const onProgress: OnProgress = (done, total) => {
     if (performance.now() < dueMs && done !== total) return
     dueMs = performance.now() + 100

@@ -6,7 +6,7 @@ export type Moment = TimeMoment | { kind: 'revision'; revision: number }
 interface TimeMoment {
   kind: 'time'
   timeMs: number
-  /** The second time at which the clocks showed the same, at the end of summer time. */
+  /** The second occurrence of an ambiguous local time, in the hour that repeats at the end of summer time. */
   againMs?: number
 }
 

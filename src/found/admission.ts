@@ -15,7 +15,7 @@ export function demandsCertificate(settings: FoundSettings, version: string, por
   return settings[`${prefix}client-cert-auth`] === 'true' || settings[prefix + demanding] !== undefined
 }
 
-/** Otherwise a user of etcd's authentication needs a password. */
+/** Whether etcd uses a client certificate's common name as the user. If not, a login needs a password. */
 export function logsInByCertificate({ settings }: FoundEtcd): boolean {
   return settings['client-cert-auth'] === 'true' && settings['listen-client-urls']?.includes('https:') === true
 }

@@ -9,7 +9,7 @@ export const clientCommonNames = 'client-cert-allowed-cn'
 export function fromFile(text: string, release: string, parse: ParseYaml): ReadSettings {
   const version = release === '' ? '3.6.0' : release
   const content = parsed(text, parse)
-  // The setting stays, as a sign that the real ones are unknown.
+  // Keep `config-file` in the result, to show that the real settings are unknown.
   if (content === undefined) return { settings: { 'config-file': 'unreadable' }, ignored: [] }
   const settings: Record<string, string> = {}
   const ignored: string[] = []
@@ -18,7 +18,7 @@ export function fromFile(text: string, release: string, parse: ParseYaml): ReadS
     if (flag === undefined) ignored.push(key)
     else settings[flag] = textOf(value, flagIn(flag, version)?.type === 'duration')
   }
-  // These defaults belong to the flags, so a file does not get them.
+  // With a configuration file, etcd does not apply the defaults of `enable-grpc-gateway` and `auto-compaction-mode`.
   if (minorSeries(version) === '3.4') settings['enable-grpc-gateway'] ??= 'false'
   const retention = settings['auto-compaction-retention'] ?? '0'
   if (!atLeast(version, '3.6') && settings['auto-compaction-mode'] === undefined && /^[1-9]\d*$/.test(retention)) {

@@ -21,7 +21,7 @@ export async function findEtcd(context: Lending, name: string, folder?: string):
   const found = await searchEtcd(context, name, folder)
   return Promise.all(
     found.map(async (etcd) => {
-      // Other programs that contain an etcd are only named.
+      // A program that embeds etcd has no version. It is only reported, so it needs no etcdctl.
       if (etcd.etcdctl !== undefined || etcd.version === '' || context.isRefused?.(etcd) === true) return etcd
       try {
         return { ...etcd, etcdctl: await lendEtcdctl(hostOf(context.connections, name), etcd, context) }

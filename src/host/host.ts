@@ -152,7 +152,7 @@ export interface Fence {
   token: string
   /** Describes the holder to other users, such as `ana@laptop, up, since 12:04`. */
   holder: string
-  /** Directories in which a power cut may have left temporary files. Their list beside the lock is lost then. */
+  /** Directories to search for temporary files after a power cut, which loses the list of such files in /run. */
   folders?: readonly string[]
   log?: LockLog | undefined
   keeper?: LockKeeper

@@ -92,7 +92,7 @@ async function logIn<C extends Connected, Way>(
   }: Pick<LoginOptions, 'confirmHostKey'> & { abandoned: AbortSignal; others: readonly SshTarget[] },
 ): Promise<C> {
   options.past.of(name, target).mayBegin(options.askPerson !== undefined)
-  // Not with `confirm`, which only concerns this host's key: jump hosts have their own keys
+  // Do not pass `confirm` to the route: it is for this host's key, and jump hosts have their own keys.
   const route = await routes(name, target, options, abandoned)
   const signal = AbortSignal.any([options.signal, abandoned])
   try {

@@ -14,7 +14,7 @@ import { readSource } from './source/read.ts'
 const modules = ['inventory', 'etcd-deploy.config'].flatMap((name) =>
   ['ts', 'mts', 'js', 'mjs'].map((ending) => `${name}.${ending}`),
 )
-/** A module may read an inventory.json beside it, so it comes first. */
+/** inventory.json comes last, because it may only be data that an inventory module beside it imports. */
 const names = [...modules, 'inventory.json']
 
 /**
@@ -42,8 +42,8 @@ export async function openInventory(
 }
 
 /**
- * Finds keys that were pasted twice. The parser is slow to load, so it runs only if two lines with little indentation
- * start with the same key, and examples begin with that key.
+ * Finds duplicate keys, as after pasting an example from the docs. The parser is slow to load, so it runs only if a
+ * text search finds one of the usual section keys twice.
  */
 async function pastedTwice(source: string): Promise<string[]> {
   const starts = source.matchAll(/^(?: {0,4}|\t)["']?(settings|tls|clients|backup|binaries|service|paths|ssh)["']?:/gm)

@@ -164,7 +164,7 @@ export interface Signer {
   ca: string
   /** Absent if a person signs. */
   signWith?: string[]
-  /** Set if only the inventory of another controller names the program: the refusal for each certificate. */
+  /** The error to throw instead of signing, if only another controller's inventory names the signing program. */
   unusable?: { code: string; message: string; next: string[] }
   for: ('server' | 'peer' | 'client')[]
   /** The inventory sets `for`, so the user has considered whom members admit. */

@@ -80,7 +80,7 @@ function replacedIn<T extends PeerEndpoint>(end: T, before: string, after: strin
   const all = [
     ...new Set(listensOf(end).map((each, index) => (each === before || (index === 0 && bindsBefore) ? listen : each))),
   ]
-  // A socket on all addresses leaves no address for a second one.
+  // 0.0.0.0 replaces all other listen addresses, because etcd could not bind the same port a second time.
   const [first = listen, ...alsoListen] = all.includes('0.0.0.0') ? ['0.0.0.0'] : all
   return {
     ...rest,

@@ -19,7 +19,7 @@ function withoutProblems(raw: unknown, problems: readonly InventoryProblem[]): u
   return copy(raw, [])
 
   function copy(value: unknown, path: PropertyKey[]): unknown {
-    // settings-rules.ts checks the values of etcd's flags, so they stay unchanged here.
+    // rules/settings.ts checks the values of etcd's flags, so they stay unchanged here.
     if (typeof value !== 'object' || value === null || isSetting(path)) return value
     const isValid = (key: PropertyKey): boolean => !wrong.has(pathText([...path, key]))
     if (Array.isArray(value)) {

@@ -39,7 +39,7 @@ const listen = z.union([
   z.array(text(listenProblem)).check(refused((list) => (list.length === 0 ? 'is empty' : undefined))),
 ])
 const duration = z.union([z.number(), z.string()]).check(refused(timeoutProblem))
-/** Only checks that values can be printed. settings-rules.ts checks each flag for the version of etcd. */
+/** Only checks that values can be printed. rules/settings.ts checks each flag for the version of etcd. */
 const settings = z
   .custom<Settings>(isRecord, "write etcd's flags in braces, for example { 'quota-backend-bytes': '8GiB' }")
   .check(({ value, issues }) => {
@@ -60,7 +60,7 @@ const secret = z.union(
   "never write a secret in the inventory: use 'prompt', { env: 'NAME' } or { file: 'path' }",
 )
 
-/** A timer runs without a person who could answer. */
+/** The source of a secret that a timer uses. `'prompt'` is not allowed, because timers run unattended. */
 const storedSecret = z.union(
   [
     z.strictObject({ env: text((name) => (/^[A-Za-z_]\w*$/.test(name) ? undefined : 'is not a valid variable name')) }),
@@ -332,7 +332,7 @@ const auth = z.strictObject({
 })
 
 /**
- * The keys of an inventory, with checks for each value by itself. rules.ts checks whether values are valid together.
+ * The keys of an inventory, with checks for each value by itself. rules/ checks whether values are valid together.
  * @internal The published types must not need zod.
  */
 export const schema = z.strictObject({

@@ -57,7 +57,7 @@ function jumpTarget(jump: Jump, behind: Options, at: Surroundings): SshTarget {
     ...optional('passphrase', secretSource(options.passphrase, passphraseLabel(options), at)),
     jump: [],
     sudo: false,
-    // Another configuration cannot override the choice of the configuration itself
+    // An inherited `config` does not count as a default, because an OpenSSH configuration cannot override its own path.
     defaulted: missingKeysOf(own).filter((key) => key !== 'config' || inherited.config === undefined),
     inherited: inheritable.filter((key) => own[key] === undefined && inherited[key] !== undefined),
   }

@@ -31,11 +31,11 @@ export function desiredPassword(sources: LoginSources): (observed: ObservedState
     const fits = ({ sha256 }: (typeof kept)[number]): boolean => sha256 !== undefined && sha256 === (accepted ?? sha256)
     if (kept.every(fits) && !isOpen(observed)) return undefined
     const given = await (declared ??= declaredPassword(sources))
-    // Without an accepted one, the password of the hosts may become that of etcd.
+    // If etcd has accepted no password yet, the one installed now may become root's. So refuse one that was replaced.
     const own = (accepted === undefined ? await oldRootRefusal(sources) : undefined) ?? given
     if (!(own instanceof DeployError) && (accepted === undefined || sumOf(own) === accepted)) return own
     if (kept.every(fits)) return undefined
-    // The run is about to take the login by certificate away.
+    // A missing password is fatal if the run is about to turn off the login by certificate.
     if (own instanceof DeployError && reachedHosts(observed).every(([, on]) => takesCertificateLogin(on))) throw own
     const { host, sha256 } = kept.find(fits) ?? {}
     const other = host === undefined || sha256 === undefined ? undefined : await borrow(host, sha256)

@@ -39,7 +39,10 @@ function lendingHost(host: Host, { cluster, signal }: PasswordSources, passwords
     return (isLent = true)
   }
 
-  /** Only probes report their login, and these can be repeated. */
+  /**
+   * If a block reports a failed login, lends the passwords and repeats it. Only probes report this, so repeating is
+   * safe.
+   */
   async function loggedIn(blocks: readonly Script[], result: RunResult, options: RunOptions): Promise<RunResult> {
     const index = result.blocks.findIndex(({ stdout }) => (loginIn(stdout)?.kind ?? 'accepted') !== 'accepted')
     const probe = blocks[index]

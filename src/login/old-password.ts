@@ -36,7 +36,10 @@ export async function askForOldPassword(session: Asking, user: string, { message
   return isAllowed
 }
 
-/** Without shared state there is no colleague whose change could be undone, so the answer is always yes. */
+/**
+ * Whether the user has allowed a replaced password. Always true without shared state, as no other administrator's
+ * change can be undone then.
+ */
 function answerFor({ cluster, ask }: Omit<Asking, 'emit'>, user: string): boolean | undefined {
   return cluster.state === undefined ? true : answers.get(ask)?.get(user)
 }

@@ -24,7 +24,10 @@ export function takesCertificateLogin({ process }: ReachedHost): boolean {
   return process?.environment['ETCD_CLIENT_CERT_AUTH'] === 'true'
 }
 
-/** The first node whose host keeps a password, if all members serve and root has another one in etcd. */
+/**
+ * Returns the first node whose host stores a password, if all members are healthy and that is not root's password in
+ * etcd.
+ */
 export function withOtherPassword(cluster: Cluster, observed: ObservedState): Node | undefined {
   if (!cluster.nodes.every(({ name }) => reached(observed, name)?.etcd?.healthy === true)) return undefined
   const kept = ({ name }: Node) => reached(observed, name)?.files.get(loginLayoutOf(cluster).password)

@@ -69,9 +69,9 @@ function nodesOf(signs: Signs): Node[] {
 }
 
 /**
- * A member whose ID and name lead to one node alone is that node's member: its peer URL differs because the address has
- * changed. A name alone counts for nothing if another member of the same name has the node by ID or peer URL: etcd
- * still lists a dead member and its replacement.
+ * Drops misleading signs. The peer URL is ignored if ID and name match the same single node, as the address has then
+ * changed. A match by name alone is ignored if another member of that name matches the node by ID or peer URL, as when
+ * etcd lists both a dead member and its replacement.
  */
 function withoutWeakSigns(signs: Signs, all: readonly Signs[]): Signs {
   const [node, ...more] = signs.name

@@ -203,7 +203,7 @@ export interface ObservedEtcd {
   /** The quorum has confirmed that read, but the probe could not log in to get its result. */
   wantsUser?: boolean
   login?: ObservedLogin
-  /** The member has said so, although it tells its status only after a login. See `isLeaderless`. */
+  /** The member has reported that it has no leader, although its status needs a login. See `isLeaderless`. */
   lacksLeader?: boolean
   /** Established connections to the peers' ports, as in /proc/net/tcp: `LOCAL REMOTE 01`. Absent if not read. */
   peerConnections?: readonly string[]

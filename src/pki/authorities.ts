@@ -28,7 +28,7 @@ export function hasPeerCa(all: readonly Authority[], generation: number): boolea
   return authorityFor(all, generation, 'peer') !== authorityFor(all, generation, 'client')
 }
 
-/** Beside a signer of all certificates, our own CA signs only the revocation list, and its name says so. */
+/** If a signer signs all certificates, our own CA signs only the revocation list, and is named accordingly. */
 export function ownCaTitle(signed: readonly LeafKind[] | undefined): Pick<CaRequest, 'title'> {
   return signed?.includes('client') === true ? { title: 'etcd revocation list' } : {}
 }

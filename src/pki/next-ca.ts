@@ -48,7 +48,7 @@ export async function beginRotation(
  * stay valid.
  */
 export async function importCa(contents: Contents, ca: KeyPair, keys: CaKeys): Promise<Changed<number>> {
-  // With its key, the CA of a previous signer is a new generation.
+  // Ignore the CAs of signers: if one is imported with its key, it becomes a new generation.
   const authorities = contents.authorities.filter(({ isSigner }) => isSigner !== true)
   const { fingerprint, subject } = ca.certificate
   const known = authorities.find(({ certificate }) => certificate.fingerprint === fingerprint)
@@ -91,7 +91,7 @@ function targeted(contents: Contents, generation: number): Contents | undefined 
 
 type AddedCa = Omit<Authority, 'revision'> & StorableCa
 
-/** A CA replaces the one that has the same place. */
+/** Adds CAs to the store. Each replaces an existing CA of the same generation that signs the same kinds. */
 async function addedCas(
   contents: Contents,
   cas: readonly AddedCa[],

@@ -6,7 +6,7 @@ export function wrongPassphrase(passphrase: Secret, reason: string): DeployError
   return new DeployError({
     code: 'passphrase-wrong',
     message: `${passphrase.reveal() === '' ? 'empty' : 'wrong'} passphrase: ${reason}`,
-    // Editors and the clipboard add these, but a passphrase may also have them.
+    // Editors and the clipboard often add whitespace. It is not trimmed, because it may be part of the passphrase.
     next: /^\s|\s$/.test(passphrase.reveal())
       ? 'the passphrase begins or ends with a space, a tab or an empty line: delete it, unless it belongs to the passphrase'
       : [],

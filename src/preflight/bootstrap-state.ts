@@ -51,8 +51,8 @@ function formedBefore(
   joins: NodeName | undefined,
 ): { formation: Formation } | { refused: Problem[] } {
   const hosts = reachedHosts(changed)
-  // Without these checks, such data would look lost. Adding a member stops no other member, so deleted data does not
-  // matter then.
+  // Check first for data at another path or in deleted files, which would otherwise be reported as lost. `member add`
+  // stops no member, so deleted files do not matter to it.
   const inUse = [
     ...checkDataPaths(cluster, changed),
     ...(joins === undefined ? checkDeletedData(cluster, changed) : []),

@@ -26,8 +26,8 @@ export function refuseWithoutLogin(cluster: Cluster, observed: ObservedState): v
 }
 
 /**
- * The inventory has no login, although the member needs one. The host may still keep a password, but its timers would
- * lose it. Without quorum, such a member answers and has no alarm, but rejects all reads (since 3.5.30 and 3.6.11, also
+ * Whether the member needs a login that the inventory lacks. A password on the host is not enough, as the timers would
+ * lose it. Without quorum, the sign is a member that has no alarm but rejects all reads (since 3.5.30 and 3.6.11, also
  * requests for its status).
  */
 function needsUndeclared(cluster: Cluster, { etcd }: ReachedHost): boolean {

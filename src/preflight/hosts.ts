@@ -100,7 +100,7 @@ function formerConfigProblems(cluster: Cluster, observed: ObservedState): Proble
   return [...Map.groupBy(found, ({ config }) => config)].map(([config, same]) => {
     const { tlsDir, adminDir } = layoutOf({ ...cluster, paths: { ...cluster.paths, config } })
     const hosts = same.map(({ host }) => host)
-    // The path is the word of these hosts, so no other host may get the command.
+    // These hosts have reported the path, which is untrusted, so the suggested command must run only on them.
     const on = hosts.length !== cluster.nodes.length && words`--on ${hosts.join(',')}`
     const script = `grep -qsF ${tlsDir}/ /proc/[0-9]*/environ || rm -r ${tlsDir} ${adminDir}`
     return warningOn(hosts.join(', '), {

@@ -98,7 +98,7 @@ function withLocalAccess(applied: Described, local: Cluster): Described {
   const machines = [...local.nodes, ...(local.deliveries ?? []).map(({ machine }) => machine)]
   const access = <M extends Machine>(machine: M, own: Machine | undefined): M =>
     own === undefined ? machine : { ...machine, ssh: own.ssh, timeouts: own.timeouts }
-  // A node whose address was edited may name another host.
+  // Match nodes by address, not by name: after an edit of its address, a node's SSH settings may be for another host.
   const ownNode = (node: Node): Node | undefined => local.nodes.find((each) => isSamePlace(each, node))
   const members = nodes.map((node) => access(node, ownNode(node) ?? withOwnLogin(node, local)))
   const ownMachine = ({ name }: Machine): Machine | undefined =>
@@ -131,7 +131,7 @@ function isSame(one: unknown, other: unknown): boolean {
 
 function withoutAccess(_: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
-  // A range of keys in a role has `from` too.
+  // `from` alone does not identify the source of a secret, because a role's key range has that property too.
   const hasPlace = ['label', 'name', 'path'].some((key) => key in value)
   if (hasPlace && 'from' in value && typeof value.from === 'string') return 'a secret'
   return 'ssh' in value && 'timeouts' in value ? { ...value, ssh: undefined, timeouts: undefined } : value

@@ -123,7 +123,7 @@ export function readState(
   const active = /^ActiveState=(.*)$/m.exec(stdout)?.[1]
   if (active === undefined) return undefined
   if ((managedBy(stdout) ?? cluster) !== cluster) return 'stopped'
-  // Its record must stay until `member remove` has renamed its data.
+  // Report a member that `recover` has left out as running, so that pki/ remembers it until `member remove` cleans up.
   if (gone === true && managedBy(stdout) === cluster) return 'runs'
   const isEnabled = /^UnitFileState=enabled/m.test(stdout)
   return ['inactive', 'failed'].includes(active) && !isEnabled ? 'stopped' : 'runs'

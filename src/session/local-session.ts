@@ -27,11 +27,13 @@ export interface LocalSession {
   colors: Colors
 }
 
-/** If the inventory has `state`, these commands connect all the same. Each text is the name of the command. */
+/**
+ * How a local command uses the shared state, for which it must connect to the hosts. Each string is the command's name.
+ */
 interface WithSharedState {
   /** It changes `pki/`: it fetches a newer state, holds the locks, and stores the result. */
   changes?: string
-  /** Present if it seldom does, and works offline otherwise. */
+  /** Returns whether this run will change `pki/`. If not, the command does not connect. */
   changesIf?: (cluster: Cluster, store: PkiStore | undefined) => boolean
   /** It only needs the newest `pki/`. */
   fetches?: string

@@ -6,7 +6,10 @@ import { closeAll, connectToLiving, type Connecting } from './connect.ts'
 import { clusterFor, type LocalCluster } from './load-cluster.ts'
 import { fetchSharedState, Reopen } from './sharing.ts'
 
-/** How a command departs from the hosts of the inventory. Each function may be called again, with newer values. */
+/**
+ * Lets a command connect to other hosts than those of the inventory. Each function may be called again with newer
+ * values.
+ */
 export interface Reaching {
   /** Returns the cluster to work on, instead of that of the inventory. */
   adapt?: (local: LocalCluster) => Promise<Cluster>

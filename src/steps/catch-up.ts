@@ -13,8 +13,8 @@ import { hostChange, without } from './host-change.ts'
 import { memberState } from './scripts/startup-failure.ts'
 
 /**
- * The changes that replace the start of a member which would raise the alarm NOSPACE: none while the others still
- * start. Undefined if the member may start, or must because the quorum needs it.
+ * If starting this member would raise NOSPACE, returns the changes that shrink its database instead, or an empty list
+ * until the others have quorum. Returns undefined if the member may start, or if the quorum needs it.
  */
 export function insteadOfStart(
   { cluster, on }: DesiredState,

@@ -147,7 +147,7 @@ function explain(
       ca === undefined
         ? `fix the cause, then issue new certificates: ${suggest`rotate-certs`}`
         : [
-            // First, because it is also correct while the rotation is being rolled back.
+            // `--continue` is listed first, because it is also the right command during a rollback of the rotation.
             `fix the cause and continue: ${suggest`rotate-certs --ca --continue`}`,
             `or return to the old CA: ${suggest`rotate-certs --ca --abort`}`,
           ],

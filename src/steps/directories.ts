@@ -47,8 +47,8 @@ function directoriesOf(cluster: HostCluster, { systemd, found }: ReachedHost): D
     { path: paths.config, mode: 0o750, owner: 'root', group: service.group },
     ...(secured || cluster.auth ? [{ path: at.tlsDir, mode: 0o750, owner: 'root', group: service.group }] : []),
     ...(secured ? [{ path: at.adminDir, mode: 0o750, owner: 'root', group: service.adminGroup }] : []),
-    // etcd 3.4.10 refuses any other mode, and later ones warn.
-    // The previous tool of a member still needs its data as it is.
+    // etcd 3.4.10 refuses any mode but 0700, and later releases warn. The directories of a member that is not converted
+    // yet stay unchanged, because its previous tool still uses them.
     ...(found === undefined ? [paths.data, paths.wal] : []).flatMap((path) =>
       path === undefined ? [] : [{ path, mode: 0o700, owner: service.user, group: service.group }],
     ),

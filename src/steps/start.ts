@@ -52,7 +52,7 @@ export const start: EtcdStep = {
       }
       if ((restartTogether || hasQuorum(desired.cluster, observed)) && isStuck(desired, member, on))
         return [restartStuck(desired, member, observed)]
-      // In a bootstrap, its log may have to be moved away first. Then the member must start again.
+      // In a bootstrap, use the start script: it may have to move an incomplete log away and start the member again.
       const text = desired.formation.kind === 'formed' ? waitForMember : startMember
       const wait = { what: 'wait for the member', why: 'it runs, but is not healthy yet', observed, text }
       return [{ ...startChange(desired, member, wait), waits: true as const }]
@@ -61,9 +61,9 @@ export const start: EtcdStep = {
 }
 
 /**
- * The same for a restart, which needs not wait for members that it restarts anyway: the next step restarts them one at
- * a time. If all members are down, all restart at once, because a single one would wait for the others. Members that do
- * not answer may still have quorum, for example if only etcdctl is missing.
+ * Like `start`, but does not wait for running members, because the next step restarts them one at a time. If all
+ * members are down, it restarts them together, as a single one would wait for the others. A member that only fails to
+ * answer does not count as down: its host may just lack etcdctl.
  */
 export const startBeforeRestart: EtcdStep = {
   ...start,
@@ -80,8 +80,8 @@ export const startBeforeRestart: EtcdStep = {
 }
 
 /**
- * Whether waiting for a running member is useless. Once it was ready, it needs moments to find its peers again, and so
- * does a new cluster. A member that starts may load its data for long, so it gets twice the time that a start may take.
+ * Whether an unhealthy member has run for so long that waiting is useless. The limit is 30 s, or twice the start
+ * timeout if the member may still be loading its data.
  */
 function isStuck({ formation }: DesiredState, { node }: DesiredMember, { unit, process }: ReachedHost): boolean {
   const isLoading = unit.active !== 'active' && formation.kind === 'formed'
@@ -149,7 +149,7 @@ function restartStuck(desired: DesiredState, member: DesiredMember, observed: Ob
     why: 'it runs, but does not become healthy by itself',
     observed,
     text: restartStuckMember,
-    // If it cannot connect to its peers, a rolling restart must end here: they would lose their connections to it, too.
+    // Fail if the restarted member cannot reach its peers. Restarting them too would end their connections to it.
     after: [peersToReach(observed, name), namedAddresses(desired.cluster, reached(observed, name))],
   })
 }

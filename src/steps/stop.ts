@@ -58,7 +58,7 @@ export function arithmeticWithout(
   const needed = quorumOf(all.length)
   const healthy = all.filter(({ health }) => health === 'healthy')
   const left = healthy.filter(({ name }) => !stopping.has(name)).length
-  // A cluster without quorum has none to lose.
+  // Stopping only unhealthy members loses no vote, even if the cluster already lacks quorum.
   if (left >= needed || left === healthy.length) return undefined
   return arithmeticOf([...stopping].join(' and '), all, left, needed)
 }

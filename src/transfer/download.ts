@@ -53,7 +53,7 @@ export function downloadFile(transfer: Transfer, host: Host, remote: RemoteFile,
       }
       await inPieces({ offset, sizeBytes }, (piece) => receivePiece(host, { path, what, signal, failed }, piece, write))
       if (!addsChecksum || offset === 0) return
-      // Nothing else proves that the two parts belong together.
+      // A database file has no checksum of its own, so compare a resumed download with the checksum of the host's file.
       const options = { what, signal, timeoutMs: stallMs + timeForSize(sizeBytes) }
       const { stdout } = await runScript(host, { text: 'sha256sum <"$1"', args: [path] }, options)
       if (!stdout.startsWith((await local.end()).sha256)) throw failed('it has changed since the interrupted download')

@@ -48,13 +48,13 @@ export async function inPieces(
   }
 }
 
-/** gzip is rarely faster. */
+/** From this speed on, compression is not tried, because gzip is rarely faster than such a connection. */
 const fastBytesPerMs = 40_000
-/** If the rest takes less, a trial of gzip can lose more than it gains. */
+/** gzip is not tried if the rest of the transfer takes less than this, as the trial could cost more than it saves. */
 const worthTrialMs = 5000
-/** Long enough for the round trip of its command not to matter. */
+/** The target duration of a piece: long enough that the round trip of its command does not matter. */
 const pieceMs = 20_000
-/** The time of a shorter piece is mostly that of its command. */
+/** A shorter piece gives no reliable speed, because starting its command takes most of the time. */
 const reliableMs = 700
 /** The receiver cannot slow the sender down, so all of a packed piece may wait in memory. */
 const mostPackedBytes = 64 * 2 ** 20

@@ -40,7 +40,8 @@ export async function uploadSnapshot(
     const longMs = stallMs + timeForSize(sizeBytes)
     const found = await run({ text: beginUpload, args: [path, String(sizeBytes)] }, { timeoutMs: longMs })
     if (found === 'complete') return
-    // The pieces are compared with the file, and the file with the checksum by which it was chosen.
+    // Check that the local file still has the expected checksum, because the pieces are verified only against that
+    // file.
     const known = knownFacts(descriptor)
     if ((known.sum ??= await runJob('sum', { descriptor, sizeBytes }, { signal })).sha256 !== sha256)
       throw changed(file)

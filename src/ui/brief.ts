@@ -20,8 +20,8 @@ const listWidth = 72
 
 /**
  * Stages, notes, warnings, failures and changes that stop a member are shown at once. The work between them is summed
- * up in one line for each set of hosts. After a failure, and for changes that no stage describes, that line is
- * complete.
+ * up in one line for each set of hosts. After a failure, and for changes that no stage describes, that line lists all
+ * work without shortening.
  */
 export function brief(): Brief {
   const done: Done[] = []

@@ -39,7 +39,7 @@ export function jsonText(output: object): string {
   return JSON.stringify(output, (_, value: unknown) => {
     if (typeof value !== 'object' || value === null) return value
     const { type, message, next, finish, abort, undo } = value as Record<string, unknown>
-    // Other messages may quote a host.
+    // Take suggestions only from the messages of notes and pauses, because other messages may quote a host's output.
     const advice = [(type === 'note' || type === 'pause') && message, next, finish, abort, undo].flat()
     const found = advice.flatMap((text) => (typeof text === 'string' ? suggestionsIn(text) : []))
     return found.length === 0 ? value : { ...value, suggestions: found.map(({ args }) => args) }

@@ -10,7 +10,7 @@ export function summaryLines(code: number, summary: RunSummary, colors: Colors):
   const facts = [
     hosts('changed', changed),
     hosts('restarted', restarted),
-    // After a change of keys or of pki/ alone, this would read as if the run had done nothing.
+    // Omit "unchanged" if only keys or pki/ have changed, because it would read as if the run had done nothing.
     hosts('unchanged', changed.length === 0 && stateChanged === true ? [] : unchanged),
     hosts('unreachable', unreachable),
   ].filter((fact) => fact !== undefined)

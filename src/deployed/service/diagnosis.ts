@@ -44,7 +44,9 @@ interface Entry {
   next: string | ((member: FailedMember, match: readonly string[]) => string)
 }
 
-/** Only the others can give a member its data again. Without quorum, its own data may be the best copy that is left. */
+/**
+ * Advises `member replace` only if the other members have quorum. Otherwise this member's data may be the best copy.
+ */
 function replaceIt({ name, canBeReplaced }: FailedMember): string {
   return canBeReplaced
     ? `let it copy the data of the others: ${suggest`member replace ${name}`}`

@@ -55,7 +55,7 @@ export class KvClient {
     }
   }
 
-  /** Takes a slightly larger value than a transaction does. Returns its revision. */
+  /** Writes one key and returns the new revision. A plain put accepts a slightly larger value than a transaction. */
   async put(key: Buffer, value: Buffer): Promise<number> {
     // oxfmt-ignore
     const request: Field[] = [[1, key], [2, value]]

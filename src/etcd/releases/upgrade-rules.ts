@@ -11,7 +11,8 @@ export function refuseStep(
   const between = leastBefore[`3.${before + 2}`]
   const stay = `to keep ${from}: set version: '${from}' in the inventory`
   const restore = `or restore the snapshot from before the upgrade, without all writes since then: set version: '${to}' in the inventory, then ${suggest`snapshot restore --replace ${snapshot}`}`
-  // Each step so far has needed its own preparation. That of 3.7 waits for `.snap` files, which 3.8 no longer writes.
+  // Refuse to leave an unknown minor version, because each has needed its own preparation. For example, the preparation
+  // for 3.7 waits for `.snap` files, which 3.8 no longer writes.
   if (after !== before && isUnknown(from))
     return {
       message: `this etcd-deploy does not know etcd ${minorSeries(from)}, so it cannot prepare its members for ${minorSeries(to)}`,

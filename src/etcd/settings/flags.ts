@@ -60,7 +60,7 @@ export function hasFlag(flag: Flag, version: string): boolean {
   return isSince([flag.since].flat(), version)
 }
 
-/** Whether a version has what came with these releases. */
+/** Whether `version` has a flag or value that was introduced in these releases. */
 export function isSince(releases: readonly string[], version: string): boolean {
   const sameSeries = releases.find((release) => minorSeries(release) === minorSeries(version))
   if (sameSeries !== undefined) return atLeast(version, sameSeries)

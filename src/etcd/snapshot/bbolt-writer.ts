@@ -48,7 +48,7 @@ export class DatabaseWriter {
     const root = this.#tree((add) => this.#buckets.forEach(([name, header]) => add(name, header)), holdsBucket)
     const last = this.#lastTxid
     if (last === undefined) this.#write(this.#blank(headerBytes), flag.freelist, 0, freelistPage)
-    // Without a list, bbolt looks for the free pages itself. The first meta page has the even transactions.
+    // Without a freelist, bbolt scans for free pages. The first meta page must have an even transaction ID.
     const [freelist, txid] = last === undefined ? [freelistPage, 0n] : [noFreelist, (last | 1n) + 1n]
     for (const id of [0, 1]) {
       const page = this.#blank(headerBytes)

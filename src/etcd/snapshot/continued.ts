@@ -146,7 +146,10 @@ class LatestRecords {
 
 const deletionBytes = 18
 
-/** Answers for one record after the other whether it has one of these places. */
+/**
+ * Returns a function to call once per record, in order. It returns true if the record's index is in the sorted
+ * `places`.
+ */
 function isAmong(places: Float64Array): () => boolean {
   let [place, next] = [0, 0]
   return () => places[next] === place++ && ++next > 0

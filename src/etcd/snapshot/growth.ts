@@ -5,7 +5,7 @@ export function newGrowth(): BigInt64Array {
 
 export function setSize(growth: BigInt64Array, sizeBytes: number, isComplete = false): void {
   Atomics.store(growth, 0, BigInt(2 * sizeBytes + Number(isComplete)))
-  // Otherwise the reader looks by itself: waking it for each packet costs more than the packet.
+  // Wake the reader only at the end. Until then it polls, which is cheaper than a wake-up for each packet.
   if (isComplete) Atomics.notify(growth, 0)
 }
 

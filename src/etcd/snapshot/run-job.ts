@@ -41,7 +41,7 @@ export async function runJob<N extends JobName>(
     } catch (error) {
       reject(error)
     }
-    // Not at once: Node.js handles all messages that arrive meanwhile before any timer.
+    // Acknowledge in a later turn of the event loop. Otherwise the worker's messages would starve all timers.
     setImmediate(() => {
       Atomics.sub(unread, 0, 1)
       Atomics.notify(unread, 0)

@@ -124,7 +124,7 @@ async function read(open: OpenFile, { skipHashCheck = false, signal, onProgress,
         known.contents = await runJob('contents', input, optionsOf('contents'))
       return known.contents
     } catch (error) {
-      // A wrong checksum is the better explanation.
+      // Return the error instead of throwing it, so that a wrong checksum can be reported as the cause.
       if (error instanceof BrokenDatabase) return error
       throw error
     } finally {

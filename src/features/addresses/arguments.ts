@@ -100,7 +100,7 @@ function mappedWishes(text: string, cluster: Cluster, knownEndpoints: KnownEndpo
 function pairs(text: string): [string, string][] {
   const lines = text.includes('=') && !isFile(text) ? text.split(',') : readMap(text).split(/[\r\n,]/)
   const words = lines.map((line) => line.replace(/#.*/, '').trim()).filter((line) => line !== '')
-  // Without this, the command would resume an operation or apply other edits instead.
+  // An empty map would count as no arguments, and the command would resume an operation or apply the inventory's edits.
   if (words.length === 0) throw usageError(`--map: ${text} contains no addresses`, 'write one OLD=NEW in each line')
   return words.map((line) => {
     const [before, after, ...rest] = line.split(/\s*=\s*|\s+/)

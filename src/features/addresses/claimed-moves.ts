@@ -14,10 +14,10 @@ export async function unconfirmedMoves(
   moves: readonly Move[],
   { wishes, cancels }: { wishes: readonly Wish[]; cancels: boolean },
 ): Promise<Unconfirmed | undefined> {
-  // Such a claim would have no argument that the user could repeat.
+  // Reject a record in which no member moves, because the user could not confirm it by repeating an argument.
   if (!cancels && moves.every(({ from, to }) => sameEndpoints(from, to))) return { lacks: ['no member moves'] }
   const members = (await state.openPki())?.records.formed?.members ?? []
-  // If no arguments can express the moves, the edited inventory takes their place.
+  // The user must repeat the arguments. If no arguments can express the moves, the inventory alone confirms them.
   const needsWords = !cancels && changeArguments(moves) !== undefined
   const isConfirmed = ({ node, from, to }: Move): boolean => {
     const listed = cluster.nodes.find(({ name }) => name === node)
@@ -34,7 +34,7 @@ export async function unconfirmedMoves(
   return { lacks: others.map(({ node, from, to }) => `${node} moves from ${placeIn(from)} to ${placeIn(to)}`) }
 }
 
-/** The inventory may have either end of `--map OLD=NEW`. */
+/** Swaps the sides of `--map OLD=NEW`, because the inventory may contain either the old or the new address. */
 function reversed({ node, replace = new Map<string, string>() }: Wish): Wish {
   return { node, replace: new Map([...replace].map(([before, after]) => [after, before])) }
 }

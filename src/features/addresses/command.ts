@@ -110,7 +110,7 @@ async function resumed(
     message: `change-ip is unfinished, but ${cluster.file} has the old addresses again`,
     tried: 'compare the operation record with the inventory',
     next: [
-      // One member is enough to say in which direction the others move too.
+      // The suggested command names only one member, because that sets the direction for all recorded moves.
       `to resume it: ${changeBackLine(moves.slice(0, 1).map(turnedRound))}`,
       `to cancel it, if no member has moved yet: ${abortLine(recorded)}`,
       ...(recorded.args['copy'] === undefined ? [`to move members back: ${changeBackLine(moves)}`] : []),
@@ -218,7 +218,10 @@ async function confirmUnnamed({ cluster, ask }: Session, moves: readonly Move[])
   throw notConfirmed()
 }
 
-/** While the old machine is off, a copy of it looks like the same host with a new address. */
+/**
+ * Reminds the user to disable the member at the old address. The new host may be a clone of a machine that is only
+ * switched off, which etcd-deploy cannot detect.
+ */
 function noteCopies({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>, moves: readonly Move[]): void {
   const left = moves.flatMap(({ from: { peer }, to }) =>
     peer.address === to.peer.address || isLoopbackHost(peer.address) ? [] : [peer.address],

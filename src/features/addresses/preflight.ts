@@ -35,7 +35,7 @@ export async function refuseUnissuable(
   refuseForbiddingCa(moving(cluster, moves), observed, (kind) => store.ca(store.generation, kind))
   refuseWrongClock(observed, cluster.tls.leafDays)
   for (const ca of store.cas()) refuseClockBefore(ca, observed, Date.now())
-  // The certificates with both addresses come first, and also serve the last stage.
+  // Sign only the certificates with both the old and the new address. They are also valid in the last stage.
   await new ClusterPki({ cluster: moving(cluster, moves), state, emit, isRecovery: true }).signAhead(store, observed)
 }
 

@@ -64,7 +64,7 @@ export function addressStages(stages: readonly AddressStage[]): Stage<DesiredSta
   }))
 }
 
-/** The stages after these remove the way to the old address, so they must wait. */
+/** The run waits until these stages are reached, because later stages make the old addresses unusable. */
 const waitsForMembers: readonly AddressTarget[] = ['at the new address', 'known at the new address']
 
 const reaches: Record<

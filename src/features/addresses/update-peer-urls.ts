@@ -69,7 +69,7 @@ function withUpdate(
   if (url === undefined) return change
   const known = memberOfNode(cluster, host, observed)
   if (known?.peerUrls.length === 1 && known.peerUrls[0] === url) return change
-  // If no member reports the list, the member on the host itself says which one it is.
+  // If etcd's member list is unavailable, take the ID from the member's own status.
   const id = memberList(observed) === undefined ? reached(observed, host)?.etcd?.status?.memberId : known?.id
   if (id === undefined)
     throw new DeployError({

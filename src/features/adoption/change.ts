@@ -7,7 +7,7 @@ import type { ClusterChange } from '#session/stages/cluster-change.ts'
 /** Converts members that another tool has set up, or returns them to it. */
 export const adopting = { may: 'change', correct: withoutReturned } as const satisfies ClusterChange
 
-/** The host without the etcd to which this run has just returned the member: it is no obstacle. */
+/** Hides the etcd that `adopt --revert` has just started, so that preflight does not report it as a foreign process. */
 function withoutReturned(cluster: Cluster, name: NodeName, on: ObservedHost): ObservedHost {
   if (on.kind !== 'reached' || on.process !== undefined) return on
   const own = clusterOn(cluster, name)

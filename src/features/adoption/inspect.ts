@@ -44,7 +44,7 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
     const ssh = await sshOf(addresses, options, file)
     const binaries = await binariesOf(options.binaries, file)
     const auth = await rootOf(options.rootPassword, file, reveal)
-    // An inspection asks nothing, so only its report offers this.
+    // `adopt` asks no questions here, so shared state is only suggested in the report.
     const shared = await offeredState(options, undefined, print)
     const survey = await surveyCluster(addresses, {
       command: 'adopt',
@@ -141,7 +141,7 @@ function nameFor({ members }: Survey): string {
   const isKubernetes =
     first?.starter.kind === 'manifest' || /k8s|kube/.test(`${token} ${first?.settings['cert-file'] ?? ''}`)
   if (isKubernetes) return 'kubernetes'
-  // The token of etcd's documentation names nothing, nor does a random one such as etcdadm's.
+  // Use the cluster token as the name, unless it is the example from etcd's documentation or random (etcdadm).
   return token !== '' &&
     !/^etcd-cluster|^[\da-f]{8,}$/.test(token) &&
     token.length <= 20 &&

@@ -114,7 +114,9 @@ function rightsLacking({ version }: Cluster, auth: Auth, program: string, needs:
 
 const onlyRootCompacts = ['3.4.42', '3.5.28', '3.6.9']
 
-/** A star is no wildcard, so such a prefix covers no key of the program. */
+/**
+ * Rejects keys with `*`: etcd does not treat it as a wildcard, so such a permission covers none of the program's keys.
+ */
 function isBelow(key: string, prefix: string): boolean {
   return key.startsWith(prefix) && !key.includes('*')
 }

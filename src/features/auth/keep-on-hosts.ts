@@ -9,7 +9,7 @@ import { applyWave } from '#session/stages/apply.ts'
 import { hostChange } from '#steps/host-change.ts'
 
 /**
- * Installs a password of root that etcd does not have yet, and will get without a login. The caller holds the locks.
+ * Installs root's next password on the hosts, before a reset or a restore sets it in etcd. The caller holds the locks.
  */
 export async function keepOnHosts(session: Session, password: Secret): Promise<void> {
   const { cluster, connections } = session

@@ -41,7 +41,7 @@ export async function openMembers(whole: Session): Promise<Members> {
   const store = await session.state.openPki()
   const token = clusterToken(store, observed)
   if (store !== undefined && token !== undefined) return { session, observed, auth, store, token }
-  // The checks of every run know best why there is no cluster, or no pki/.
+  // Let preflight refuse first, because it explains more precisely why the cluster or pki/ is missing.
   await refuseMismatch(session, observed)
   throw refusedError({ message: `${pki.dir} has no record of the cluster ${name}`, next: `run: ${suggest`up`}` })
 }

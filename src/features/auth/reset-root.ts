@@ -65,7 +65,7 @@ async function newPassword(session: Session): Promise<Secret> {
   )
 }
 
-/** The members of another cluster reject the password too. */
+/** Refuses hosts that run a member of another cluster, which would also explain a rejected password. */
 async function refuseOtherHosts(session: Session, observed: ObservedState): Promise<void> {
   const { cluster, state } = session
   refuse(session, wrongHostProblems(cluster, observed))
@@ -82,7 +82,10 @@ async function refuseOtherHosts(session: Session, observed: ObservedState): Prom
   })
 }
 
-/** Without a login, no other command could start the member. Its host has the new password, with this checksum. */
+/**
+ * Starts the unhealthy members that an interrupted reset has left, as other commands would need a login for that. Their
+ * hosts already have the new password, whose checksum is `sha256`.
+ */
 async function resume(session: Session, observed: ObservedState, sha256: string): Promise<ObservedState> {
   const { cluster } = session
   const starts = cluster.nodes.flatMap((node) => {

@@ -29,7 +29,7 @@ export async function prepareMembers(facts: Preparing): Promise<Additions | unde
 /** The part of `plan` and `up` that is about users and roles. */
 export function usersInUp(auth: Auth): FollowUp {
   return {
-    // A cluster that exists may need a repair, which no missing password must prevent.
+    // Missing passwords refuse only the first `up`. They must not prevent the repair of an existing cluster.
     async check(session) {
       const store = await session.state.openPki()
       if (store?.records.formed === undefined)
@@ -90,7 +90,10 @@ async function apply(auth: Auth, session: Session, options: ChangeOptions, obser
   if (refusals.length > 0) throw combineErrors(refusals, 'some changes of users and roles need your consent')
 }
 
-/** A question that cannot be asked holds up no other change: its refusal ends the command afterwards. */
+/**
+ * Asks before deleting users or roles and before setting typed passwords. If a question cannot be asked, its refusal is
+ * returned instead of thrown, so that the other changes are applied first.
+ */
 async function askForConsent(
   auth: Auth,
   { ask, emit }: Session,

@@ -18,7 +18,7 @@ export interface RestoredBy {
  */
 export async function backUpAfterRestore(session: Session, { request, from = '' }: RestoredBy): Promise<void> {
   const { cluster, emit, signal } = session
-  // The journal of the first host also runs first.
+  // Use the first host, because its journal job is the first to run.
   const host = cluster.nodes[0]?.name
   if (cluster.backup === undefined || host === undefined) return
   const sourceTime = /\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ/.exec(basename(from)) ?? []

@@ -40,7 +40,10 @@ export function backupNow(options: ChangeOptions): Promise<ExitCode> {
   })
 }
 
-/** `restore` is the value of that field in the description. Such a run removes no backup of another cluster ID. */
+/**
+ * Runs the backup job on one host. `restore` is written to the field of that name in the backup's description. If it is
+ * set, the job deletes no backups of another cluster ID.
+ */
 export async function saveOn(
   { cluster, connections, signal, emit }: Session,
   name: string,

@@ -65,7 +65,7 @@ function dueCertificates(facts: StatusFacts): CertificateDue[] {
 function unexpectedCertificates(facts: StatusFacts): StatusWarning[] {
   const pairs = facts.cluster.nodes.flatMap(({ name: host }) => memberUses.map((use) => ({ host, use })))
   return pairs.flatMap(({ host, use }) => {
-    // Until its conversion, it uses files of another tool.
+    // A member that is not converted yet uses the certificate files of another tool.
     if (reached(facts.observed, host)?.found !== undefined) return []
     const served = facts.wire.get(host)?.[use]
     const [file] = installedFor(facts, host, use)

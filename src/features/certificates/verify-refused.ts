@@ -33,7 +33,7 @@ export async function proveRefused(
       const { valid, ...port } = portOf(node)
       const answers = (leaf: StoredLeaf): Promise<boolean> => isAnswered(port, connection.host, leaf, within)
       try {
-        // A member that accepts no certificate at all proves nothing.
+        // Try a valid certificate first. If the member rejects that too, rejecting the other one proves nothing.
         if (valid === undefined || !(await answers(valid)))
           return { host: node.name, why: 'it does not accept a valid certificate either' }
         return { host: node.name, refuses: !(await answers(rejected)) }

@@ -92,6 +92,6 @@ async function throwaway(session: Session, host: NodeName, on: ReachedHost): Pro
   })
 }
 
-/** Not beside the data or in /tmp, from where some hosts run no programs. */
+/** The directory for the throwaway etcd's binaries. Some hosts mount /tmp and the data directory with `noexec`. */
 const programs = '/var/lib/.etcd-deploy-check'
 const text = shellFile(import.meta.url, './throwaway.sh')

@@ -45,7 +45,7 @@ export async function withLoad<T>(
   return withLocks(session, async (locked) => {
     const now = await observeHosts(locked)
     refuseAt(now)
-    // The clients need processor time, which the leader has least.
+    // Generate the load on a follower's host, because the leader has the least CPU time to spare.
     const [leader] = reachedHosts(now).find(([, on]) => isLeader(on)) ?? []
     const node = cluster.nodes.reduce((chosen, other) => (chosen.name === leader ? other : chosen))
     const what = `write ${rate} from ${node.name} for a minute, then compact`

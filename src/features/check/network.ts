@@ -38,7 +38,7 @@ export function medianMs(output: string, peer: string): number | null {
   return times.toSorted((a, b) => a - b)[Math.floor(times.length / 2)] ?? null
 }
 
-/** A clock is only known to within the duration of the command that reads it, so this one does nothing else. */
+/** Reads the hosts' clocks with a separate short command, because its duration is the error of the measurement. */
 export async function withExactClocks(
   { cluster, connections, signal }: Session,
   observed: ObservedState,

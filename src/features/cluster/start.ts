@@ -78,7 +78,10 @@ export function startTargets(
   return { targets: new Set(asked.filter((name) => !notInstalled.includes(name))), notInstalled }
 }
 
-/** A member that the quorum needs starts as it is, even if it has missed the last `space --reclaim`. */
+/**
+ * Throws if a started member's database is at the quota. A member that has missed the last `space --reclaim` is started
+ * regardless if the quorum needs it.
+ */
 export function failIfFull(cluster: Cluster, before: ObservedState, after: ObservedState): void {
   const full = reachedHosts(after).flatMap(([name, on]) => {
     const isFull = isAtQuota(on.etcd?.status?.dbSizeBytes ?? 0, quotaNow(cluster, on) ?? Infinity)

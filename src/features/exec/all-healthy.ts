@@ -14,7 +14,7 @@ export function checkAllHealthy({ nodes }: Cluster, observed: ObservedState): Pr
     .map(({ name }) => name)
     .filter((name) => !isHealthy(reached(observed, name)) || phaseOf(observed, name) === 'shutting-down')
   const missing = unhealthy.filter((name) => !hasTurn(observed, name))
-  // One of two members cannot be healthy during the turn of the other.
+  // With two members, stopping one for its maintenance makes the other unhealthy too, which is expected.
   if (missing.length === 0 || (nodes.length === 2 && missing.length < unhealthy.length)) return []
   return refusalOn(missing.join(', '), {
     message: 'the member is not healthy, and exec --rolling takes a host only while all others are',

@@ -11,9 +11,9 @@ type Run = Parameters<NonNullable<Feature['recordRun']>>[0]
 type Result = HistoryEntry['result']
 
 /**
- * Writes the history through the processes that hold the locks: `running` before the first change, and the result so
- * far at the release. A run that dies leaves `running`. Only a run that ends otherwise than it has written needs one
- * more command.
+ * Records a run in the hosts' history, through the processes that hold the locks. Writes `running` before the first
+ * change, and the result so far when a lock is released, so a killed run stays `running`. An extra SSH command is
+ * needed only if the final result differs from the last line written.
  */
 export function historyRecorder({ cluster, connections, command, id }: Run, args: readonly string[]): RunRecorder {
   const path = historyPath(cluster)

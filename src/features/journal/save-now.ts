@@ -7,8 +7,8 @@ import type { Session } from '#session/session.ts'
 import { asResult, connectedHosts, journalUnit } from './read/on-hosts.ts'
 
 /**
- * Makes the hosts save the changes since their last run. A failure is only a warning: a full cluster must be compacted
- * all the same. Returns false then. Does nothing without `backup.journal`.
+ * Makes the hosts save the journal now. On a failure, it only warns and returns false, because a cluster at its quota
+ * must still be compacted. Does nothing without `backup.journal`.
  */
 export async function saveJournal(
   session: Pick<Session, 'cluster' | 'connections' | 'signal' | 'emit'>,

@@ -15,7 +15,9 @@ export interface TtlSource {
 export interface TtlSources {
   running?: TtlSource
   stored?: readonly TtlSource[]
-  /** The revision of the next backup, which knows more than the journal after it. */
+  /**
+   * The revision of the next backup. The search in the journal ends there, because that backup is the better source.
+   */
   until?: number | undefined
 }
 
@@ -62,7 +64,7 @@ export async function ttlsFor(
     const ids = [...missing].filter((id) => firstUse(uses, id) <= (source.revision ?? Infinity))
     if (ids.length > 0) learn(await source.read(ids))
   }
-  // An ID can be granted again, so the journal counts before the backup.
+  // Prefer the journal's TTLs to the backup's, because a lease ID may have been granted again with another TTL.
   learn(recorded)
   if (missing.size > 0) learn(await leaseTtlsOf(base.file, signal))
   if (running !== undefined) await ask(running)
@@ -98,14 +100,17 @@ async function guess(search: TtlSearch, uses: LeaseUses, known: Ttls, unknown: K
   return guessed
 }
 
-/** Reads on after the replay. Returns the seconds for which those leases have lived at most that end there. */
+/**
+ * Reads the journal beyond the restored revision. For each lease with a guessed TTL that ends there, returns an upper
+ * bound of its lifetime in seconds.
+ */
 async function lives({ base, journal, revision, sources }: TtlSearch, uses: LeaseUses, guessed: Ttls): Promise<Ttls> {
   const reach = Math.min(reachFrom(journal.spans, revision), sources?.until ?? Infinity)
   const marks: TimeMark[] = [...(await journal.marks({ from: base.revision + 1, to: reach }))]
   if (base.timeMs !== undefined) marks.push({ revision: base.revision, timeMs: base.timeMs })
   marks.sort((a, b) => a.revision - b.revision || a.timeMs - b.timeMs)
   const reached = (wanted: number): TimeMark | undefined => marks.find((mark) => mark.revision >= wanted)
-  // A lease that lives longer than its guess keeps the guess, so the later journal does not matter.
+  // Stop reading after the longest guessed TTL, because a longer lifetime would not change any guess.
   const horizonMs = (reached(revision)?.timeMs ?? Infinity) + 1000 * highest([...guessed.values()])
   const to = Math.min(reach, marks.find(({ timeMs }) => timeMs > horizonMs)?.revision ?? reach)
   const found = new Map<bigint, number>()

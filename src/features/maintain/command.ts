@@ -109,7 +109,7 @@ async function maintainCluster(
   }
 
   const after = lines.length === 0 ? before : await currentStatus(session, options, 'maintain')
-  // A person must sign these certificates, or name the program for that, which is no failure.
+  // The run does not fail if certificates wait for a person to sign them or to update `tls.signer`.
   const requests = errors.filter(({ code }) => code === 'certificates-requested')
   const [failure, ...further] = errors.filter((error) => !requests.includes(error) && error.code !== 'signer-outdated')
   const facts = { ...after, cluster, local, store: await formedStore(session) }

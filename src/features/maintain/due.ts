@@ -40,8 +40,8 @@ export function dueLines(due: Due): string[] {
 }
 
 /**
- * Leaves out what a renewal would otherwise apply of an inventory that may be edited: its revocations, and the machines
- * of clients that have no certificate yet.
+ * Removes the parts of the inventory that `up` may not have applied yet, so that a renewal does not apply them:
+ * revocations, and deliveries to machines that have no certificate.
  */
 export function withoutUnapplied(cluster: Cluster, { status }: CurrentStatus): Cluster {
   const deliveries = cluster.deliveries?.filter(({ client, machine, directory }) => {

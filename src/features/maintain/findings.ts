@@ -120,7 +120,7 @@ function notDefragmented({ observed, left }: Facts): MaintainFinding[] {
   ]
 }
 
-/** Earlier than `status`, as every client must get the next CA first. */
+/** Reports an expiring CA earlier than `status` does, because all clients must get the next CA before the expiry. */
 function endingCa({ cluster, store, status }: Facts): MaintainFinding[] {
   const now = new Date(status.time)
   const isReported = store.next !== undefined || status.certificatesDue.some(({ use }) => use === 'CA')
@@ -135,7 +135,7 @@ function endingCa({ cluster, store, status }: Facts): MaintainFinding[] {
   ]
 }
 
-/** `status` reports these only near their end. */
+/** Reports expiring client certificates that `maintain` cannot deliver, earlier than `status` does. */
 function notDelivered({ store, status }: Facts): MaintainFinding[] {
   return (status.clientCertificates ?? []).flatMap(({ client, due, next }) => {
     const certificate = certificateAtClient(store, client)?.certificate

@@ -48,7 +48,10 @@ function rankOf({ lastRun, schedule }: RunRecord): number {
   return isAhead ? 0 : Date.parse(lastRun.time)
 }
 
-/** A run by a person leaves the schedule as it is. Any other counts as scheduled: by default as before, or nightly. */
+/**
+ * Returns the record after this run. A manual run without `--every` keeps the recorded schedule. Other runs update it,
+ * with the interval of `--every`, else the previous interval, else one day.
+ */
 export function nextRecord(
   before: RunRecord | undefined,
   { result, everyS, isByHand }: { result: LastRun['result']; everyS: number | undefined; isByHand: boolean },

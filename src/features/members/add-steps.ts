@@ -25,7 +25,7 @@ export interface ResultStage<Result> {
 
 export type IsReached = (desired: DesiredState, observed: ObservedState, steps: readonly EtcdStep[]) => boolean
 
-/** Adds to each stage how to see its result. The next stage waits for the `awaited` ones. */
+/** Gives each stage the `reached` check for its result. The run waits until each `awaited` result is reached. */
 export function stagesWith<Result extends string>(
   reaches: Record<Result, IsReached>,
   awaited: readonly NoInfer<Result>[],
@@ -39,7 +39,7 @@ export function stagesWith<Result extends string>(
     }))
 }
 
-/** The results are in etcd's member list, and in the answers of the new member. */
+/** The stages that add a member. etcd's member list and the new member's health show which of them are reached. */
 export const joinStages = stagesWith(
   {
     files: (desired, observed, steps) => nextWave(steps, desired, observed).length === 0,

@@ -157,7 +157,7 @@ export function joinProgress(
 
 export function checkNewMember(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
   const node = nodeNamed(cluster, name)
-  // The list has its name or its peer URL, perhaps those of another member.
+  // etcd already lists this name or peer URL, so check that the entry does not belong to another member.
   if (joinProgress(cluster, name, observed) !== 'absent') return nodeProblems(cluster, node, observed)
   const foreign = checkHostIsFree(cluster, node, observed)
   if (foreign.length > 0) return foreign

@@ -63,7 +63,7 @@ function removalOf(cluster: Cluster, operation: OperationRecord, observed: Obser
   if (members === undefined || removed === undefined) return withoutMemberList(operation)
   const { id, name } = removed
   if (members.some((member) => member.id === id)) return nothingChanged
-  // The node has come back as a new member since: this record is a forgotten copy.
+  // If the node has since joined again under a new ID, this record is stale and can be cancelled.
   const isBack = memberOfNode(cluster, name, observed) !== undefined
   if (isBack && id !== '') return nothingChanged
   const why = id === '' ? `${name} is no member, and its host is being cleaned up` : `${name} has left the cluster`

@@ -73,7 +73,7 @@ function leave(id: string): EtcdStep {
 
 const remove = shellFile(import.meta.url, './remove-member.sh')
 
-/** The results are in etcd's member list, and on the host of the removed member. */
+/** The stages that remove a member. etcd's member list and the member's host show which of them are reached. */
 export const leaveStages = stagesWith(
   {
     'out of the cluster': isOut,

@@ -136,7 +136,7 @@ async function planOf(
         await refuseEarly(session, observed, { ...running, operation: operationName, recorded: record })
       return []
     },
-    // Beside another operation, the members have the certificates of its current stage.
+    // While another operation is suspended, it decides the members' certificates, so `leadsTo` is not set.
     needs: { pki: true, leadsTo: suspended === undefined ? withoutNode(session.cluster, target.name) : undefined },
     snapshot: isRemoved(target.id, observed) ? undefined : { of: session, needs: 'quorum', leaving: target.name },
     editInventory: async (keep) => {

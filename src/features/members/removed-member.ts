@@ -25,7 +25,7 @@ export function leaverNamed(
   const match = matchedMembers(cluster, observed)?.find((each) => each.member.id === member.id)
   if (match?.kind === 'matched') return { name: match.node.name, id: member.id, node: match.node }
   const isThere = left !== undefined && (left.memberId === member.id || isAt(cluster, left.node, member))
-  // A node in the inventory with this name is another member.
+  // Use the pending cleanup only if the inventory has no node of this name, which would be a different member.
   return isThere && node === undefined
     ? { ...removedMemberOf(left), id: member.id }
     : { name: nameOf(cluster, observed, member), id: member.id }

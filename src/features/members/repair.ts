@@ -17,7 +17,7 @@ import type { Session } from '#session/session.ts'
 import { integrityProblems } from '#session/stages/same-data.ts'
 import { runJoin } from './add.ts'
 
-/** The new member gets its data from whichever member leads then, so all that remain must agree. */
+/** Refuses a replacement if the remaining members' data differs, because the new member may copy any of them. */
 export function checkRemaining(hashes: Hashes, name: NodeName, observed: ObservedState): Problem[] {
   const all = compareHashes(hashes)
   const remaining = compareHashes({ ...hashes, members: hashes.members.filter((each) => each.name !== name) })
@@ -35,7 +35,7 @@ export async function replaceAndDisarm(
   joining: { name: NodeName; observed: ObservedState; about: RunAbout },
 ): Promise<Outcome<ObservedState>> {
   const { name, observed, about } = joining
-  // With the record, the same command goes to the alarm after an interruption, and does not replace the member again.
+  // Keep the record until the alarm is cleared. Otherwise a rerun after an interruption would replace the member again.
   const intent = { ...about.intent, ...(isCorrupt(observed) && { stays: true as const }) }
   const joined = await runJoin(session, options, stages, { ...joining, about: { ...about, intent } })
   if (!isCorrupt(observed) && !isCorrupt(joined.observed)) return joined

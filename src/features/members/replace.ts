@@ -67,7 +67,10 @@ export function memberReplace(name: string, options: ReplaceOptions, confirmFoun
   return withSession({ command: operationName, reachAlso }, options, work)
 }
 
-/** If etcd still lists the member of the claim, it must be the one that the command line names. */
+/**
+ * Checks an operation record that only hosts have. If etcd still lists its member, the command line must name that
+ * member.
+ */
 async function confirmReplacement(
   session: Session,
   { abort, with: address }: ReplaceOptions,

@@ -125,7 +125,7 @@ function latencyAlerts(cluster: Cluster): Alert[] {
       name: 'etcdMemberCommunicationSlow',
       summary: `round trips from ${member} to member {{ $labels.To }} take up to ${duration}`,
       next: `The election timeout of ${timeoutS} s should cover ten of them. ${findOutWhy()}`,
-      // The limit is a tenth, but the buckets of the histogram can double a value.
+      // Warn at a quarter of the election timeout, not a tenth, because the histogram's buckets can double a value.
       warning: [`${roundTrip} > ${timeoutS / 4}`, '10m'],
     },
     {

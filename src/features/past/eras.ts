@@ -92,8 +92,8 @@ export function eraAt(eras: readonly Era[], moment: Moment, presentId: string | 
     const near = having.length > 0 ? having : eras.filter((era) => distanceOf(era) < farRevisions)
     return near.length === 1 || present !== undefined ? near.at(-1) : undefined
   }
-  // A new cluster after `down` uses the same numbers again, and so does a restore with a release that cannot raise
-  // them.
+  // Prefer the present cluster, because revision numbers can repeat: after `down`, or after a restore with a release
+  // that cannot raise the revision.
   const isForeign =
     present.isRestored && (revision < present.first || (revision > present.last && present.endMs === Infinity))
   return (isForeign && having.at(-1)) || present

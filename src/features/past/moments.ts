@@ -78,7 +78,7 @@ export function baseFor<Backup extends { revision: number }>(
   return backups.find((backup) => backup.revision <= revision && reachFrom(spans, backup.revision) >= revision)
 }
 
-/** Revisions never fall, so a lower one at a later time shows a wrong clock. It does not show whose. */
+/** Warns if a later time has a lower revision. Revisions never fall, so the clock of one of the hosts is wrong. */
 function warnOfClocks({ emit }: Emitting, marks: readonly TimeMark[], chosen: TimeMark, askedMs: number): void {
   // The time of a backup is an estimate.
   const afterMs = Math.max(askedMs, chosen.timeMs + 5000)

@@ -63,7 +63,7 @@ export async function choosePoint(session: Session, archive: Archive, choice: Po
       next: ['to use it, name this file instead of the directory'],
     })
   const [last] = archive.backups
-  // An old copy of pki/ has the ID from before a restore.
+  // Copies of a newer cluster ID may mean that this pki/ is from before a restore.
   if (
     archive.copies !== undefined &&
     choice.clusterId === undefined &&

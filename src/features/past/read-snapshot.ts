@@ -27,7 +27,10 @@ export function isLargeFile(file: string): boolean {
   }
 }
 
-/** Each learner costs some seconds, in which the controller can send a smaller database to all members. */
+/**
+ * Whether to restore on one member and add the others as learners. Each learner takes some seconds to join, so it is
+ * faster to upload a small database to all members.
+ */
 export function isLarge({
   sizeBytes,
   totalSizeBytes = sizeBytes,

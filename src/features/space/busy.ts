@@ -12,7 +12,9 @@ export function busyProbe({ service }: Pick<Cluster, 'service'>): Probe {
   return { name: 'busy', script: { text: busy, args: [service.name, '0'] } }
 }
 
-/** Waits on every host that is busy, as a host saves the backup of another member. */
+/**
+ * Waits for running backups and defragmentations on all hosts, because a host may be backing up another host's member.
+ */
 export function waitsForBusy({ service }: Cluster, observed: ObservedState): EtcdChange[] {
   return reachedHosts(observed).flatMap(([host, on]): EtcdChange[] => {
     const work = answerOf(on, 'busy')?.stdout.trim() ?? ''

@@ -38,7 +38,9 @@ export async function largestPrefixes(
   }
 }
 
-/** A backup from before a sudden growth lacks the keys that the user looks for. */
+/**
+ * Whether a backup is recent and about as large as the database. Otherwise it may lack the keys that caused the growth.
+ */
 export function showsPresent(
   backup: Pick<BackupJson, 'time' | 'sizeBytes'>,
   databases: readonly Database[],

@@ -55,7 +55,8 @@ export function reclaim(options: ChangeOptions): Promise<ExitCode> {
     for (const name of session.restarted)
       if (!defragsIn(finished).some((each) => each.name === name && each.way === 'stopped'))
         session.restarted.delete(name)
-    // A larger quota is no answer to free space, but the writes must not wait for a member that has room.
+    // Fail if a full member is still fragmented, as a larger quota is the wrong fix for that. Members below their quota
+    // must not delay clearing the alarm.
     failIfFragmented(healthyDatabases(observed).filter(isFull), finished)
     if (isOutOfSpace(observed)) observed = await clearAlarm(run, observed)
     const large = startable(run).filter((name) => wouldRaiseAlarm(cluster, name, observed))
@@ -94,7 +95,9 @@ async function besideOperation(session: Session, observed: ObservedState): Promi
   return { ...beside, may: 'restart', isCertain: true, withoutUnreachable: true }
 }
 
-/** The stopped members that may run for a moment. An unfinished operation may have stopped them itself. */
+/**
+ * Lists the stopped members that may be started briefly. Returns none if an unfinished operation may have stopped them.
+ */
 function startable({ before, change }: Reclaiming): string[] {
   if ([change.operation ?? []].flat().some((name) => traitsOf({ name }).stopsMembers)) return []
   return reachedHosts(before).flatMap(([name, on]) => (isStopped(on) ? [name] : []))

@@ -30,7 +30,10 @@ export async function checkRoom(session: Session, observed: ObservedState): Prom
   return roomProblems(cluster, observed, await measureKeys(session, first, observed))
 }
 
-/** A doubt is only a warning, as the compaction may be the only way to end the alarm NOSPACE. */
+/**
+ * Checks the disk space for each defragmentation. If a shortage is possible but not certain, this only warns, because
+ * the compaction may be the only way to end the alarm NOSPACE.
+ */
 export function roomProblems(cluster: Cluster, observed: ObservedState, { leastBytes, isComplete }: Keys): Problem[] {
   return healthyDatabases(observed).flatMap((database) => {
     const { name, sizeBytes, inUseBytes = sizeBytes } = database
@@ -48,7 +51,7 @@ export function roomProblems(cluster: Cluster, observed: ObservedState, { leastB
   })
 }
 
-/** Pages are not full. */
+/** The ratio of a database's size to that of its keys and values, as its pages are only partly filled. */
 const withPages = 1.5
 const seconds = 30
 

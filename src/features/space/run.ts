@@ -71,7 +71,7 @@ async function applyOn(
   return (await applyStages(session, { stages, provider, check: checkNotCorrupt, guard }, run.options)).observed
 }
 
-/** A member that keeps crashing has a process now and then. */
+/** Whether the member runs. A process alone is no proof, because a member in a crash loop has one at times. */
 function runs(on: ReachedHost | undefined): boolean {
   return on?.process !== undefined && (on.unit.active === 'active' || on.unit.restarts === 0)
 }

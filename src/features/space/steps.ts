@@ -73,7 +73,9 @@ export function defragment(cluster: Cluster, finished: Finished, among?: readonl
   }
 }
 
-/** Stopped members stay stopped, but must not bring the alarm back when they start. */
+/**
+ * Shrinks the databases of stopped members, so that their next start does not raise NOSPACE. They end up stopped again.
+ */
 export function shrinkStopped(finished: Finished): EtcdStep {
   return {
     name: 'stopped members',
@@ -159,7 +161,10 @@ function bytesInUse({ name }: Node, observed: ObservedState): number {
   return status?.dbSizeInUseBytes ?? status?.dbSizeBytes ?? 0
 }
 
-/** Empty if a member that repeats the writes up to now stays well below the quota. */
+/**
+ * Returns the path of `reclaimedMark` if a database is nearly full, because a stopped member could then reach the quota
+ * while it catches up. Otherwise returns an empty text.
+ */
 function markFor(cluster: Cluster, observed: ObservedState): string {
   const isLarge = healthyDatabases(observed).some(({ sizeBytes, quotaBytes }) => sizeBytes >= nearlyFull * quotaBytes)
   return isLarge || isOutOfSpace(observed) ? reclaimedMark(cluster) : ''

@@ -72,7 +72,7 @@ function adviceOf(status: Omit<ClusterStatus, 'exitCode'>, sections: readonly St
   return distinct.size === 0 ? {} : { suggestions: [...distinct.values()] }
 }
 
-/** For a host that could not be read, `pki/` decides. */
+/** Whether any host has a member of this cluster. An unreachable host counts if `pki/` records its member. */
 function isDeployed({ cluster, observed, recordedVoters = [] }: StatusReading): boolean {
   if (recordedVoters.some((name) => observed.hosts.get(name)?.kind === 'unreachable')) return true
   return reachedHosts(observed).some(
@@ -82,7 +82,10 @@ function isDeployed({ cluster, observed, recordedVoters = [] }: StatusReading): 
   )
 }
 
-/** It may serve a healthy cluster that etcd-deploy does not manage, and whose quorum it must not judge. */
+/**
+ * Whether the host's unit is not managed by etcd-deploy. Its cluster may be healthy, so `status` must not judge its
+ * quorum.
+ */
 function isSetUpByHand(cluster: Cluster, { host }: MemberReading): boolean {
   return host !== undefined && hasForeignUnit(cluster, host)
 }

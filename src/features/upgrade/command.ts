@@ -76,7 +76,8 @@ function operationOf(session: Session, options: OperationOptions, asked: Cluster
           ? {}
           : { lacks: [`the version was ${from}`] }
       if (asked === undefined) return { lacks: [] }
-      // A claim proves no earlier check of the step. A rollback of an unfinished upgrade has rules of its own.
+      // Check the version step, as a record from a host does not prove that it was checked. Skip this if a member
+      // already runs the requested minor version: a rollback has its own rules.
       if (!releases.some((release) => sameSeries(release, asked.version)))
         refuse(
           session,

@@ -19,7 +19,7 @@ export function downgradeStage(steps: readonly EtcdStep[]): EtcdStage {
     reached: ({ cluster }, observed) => {
       const members = healthyMembers(cluster, observed)
       if (!isEnabled(cluster, members) || !members.every(({ status }) => hasFormatOf(cluster, status))) return false
-      // Once the restarts have begun, a member that is down has been converted before.
+      // Once the restarts have begun, do not wait for members that are down: their data was converted before.
       return members.length === cluster.nodes.length || hasBegun(cluster, members)
     },
   }

@@ -92,7 +92,10 @@ const variable = 'ETCD_SNAPSHOT_COUNT'
  */
 const frequentCount = '100'
 
-/** Any patch counts, because the target may change during the upgrade, and 3.8 writes no `.snap` files. */
+/**
+ * Whether the member runs the target's minor version, and so needs no raft snapshot (3.8 writes no `.snap` files). Any
+ * patch release counts, because the user may change the target during the upgrade.
+ */
 function runsNext(cluster: Cluster, on: ReachedHost): boolean {
   const release = releaseOf(cluster, on)
   return release !== undefined && sameSeries(release, cluster.version)

@@ -30,7 +30,9 @@ function upgradeOf(cluster: Cluster, operation: OperationRecord, observed: Obser
   )
 }
 
-/** `snapshotOften` restarts members with this number; the user may have set the same one. */
+/**
+ * Whether the member runs with the `snapshot-count` that `snapshotOften` sets, although the inventory does not set it.
+ */
 function wasRestartedForSnapshots({ nodes }: Cluster, name: NodeName, { process }: ReachedHost): boolean {
   const own = nodes.find((node) => node.name === name)?.settings['snapshot-count']
   return process?.environment['ETCD_SNAPSHOT_COUNT'] === '100' && String(own) !== '100'

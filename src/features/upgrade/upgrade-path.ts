@@ -34,7 +34,7 @@ export function turned(way: UpgradePath, cluster: Cluster, observed: ObservedSta
   const to = cluster.version
   if (!sameSeries(to, way.to) && !(sameSeries(to, way.from) && mayGoBack(way, observed))) return undefined
   if (way.downgrade !== undefined) {
-    // The higher release has run on these logs, so the way back needs no snapshots of them.
+    // Cancelling a downgrade needs no raft snapshots, because the higher release has already run on these logs.
     const from = sameSeries(to, way.to) ? way.from : way.to
     return { from, to, downgrade: needsDowngrade(from, to) ? 'begun' : 'cancelled' }
   }

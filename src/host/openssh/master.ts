@@ -75,7 +75,7 @@ async function start(
       ...masterOptions(folder.socket),
       ...(await knownOptions(folder, target, known.lines)),
       ...inheritedOptions(target),
-      // Not always, because OpenSSH before 8.7 does not know this option
+      // Set this option only if needed, because OpenSSH before 8.7 rejects it.
       ...(target.forks ? ['ForkAfterAuthentication no'] : []),
       ...own,
     ])

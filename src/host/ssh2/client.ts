@@ -95,7 +95,7 @@ function client(target: SshTarget, ssh: SshClient, socket: Duplex, hostKey: Buff
   const hostKeys = hostKey === undefined ? [] : [hostKey.toString('base64')]
   const end = (): void => {
     ssh.end()
-    // The program need not wait for the answer to its farewell
+    // Let this process exit without waiting for the server to acknowledge the disconnect.
     if (socket instanceof Socket) socket.unref()
     // A host that no longer answers must not delay the end of this process
     setTimeout(() => socket.destroy(), farewellMs).unref()

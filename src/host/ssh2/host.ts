@@ -11,12 +11,12 @@ import type { Client } from './client.ts'
 import { forward } from './forward.ts'
 import { nextShell } from './next-shell.ts'
 
-/** On a nearby host, one more shell costs more than it saves. */
+/** The next shell is started in advance only if a round trip takes longer than this. Otherwise it saves no time. */
 const farMs = 40
 
 /** Makes a `Host` of a logged-in connection of the ssh2 library. */
 export function sshHost(name: string, client: Client, escalation: Escalation, reports: Reports): Host {
-  // As root every command begins with the same shell. With sudo, only those that carry files do.
+  // The shell to start in advance. As root, every command can use it. With sudo, only commands that send files can.
   const first = escalation.kind === 'none' ? remoteCommand(escalation, newToken()) : `exec ${readingShell(undefined)}`
   const next = nextShell(() =>
     openOnce(client, first, { host: name, target: client.target.host, what: 'start a shell' }),

@@ -33,7 +33,7 @@ function folderProblems(given: Folders, all: Folders, above: readonly string[] =
       path === undefined || key === 'bin' ? undefined : ownFolderProblem(path, key === 'config' ? 'config' : 'data')
     return reason === undefined ? [] : [{ path: pathOf(key), reason }]
   })
-  // Pairs without a directory of the node were compared for the cluster.
+  // For a node, check only pairs that include one of its own directories. The common ones were checked already.
   const isNew = (key: Key): boolean => above.length === 0 || given[key] !== undefined
   return [...own, ...overlaps(all, pathOf, isNew), ...reserved(given, all.config ?? '', pathOf)]
 }

@@ -12,7 +12,7 @@ import { reachedHosts, type ObservedState, type ReachedHost } from '../state.ts'
  * without quorum, and for stopped members.
  */
 export function v2KeysOf(observed: ObservedState): string[] {
-  // With this setting, etcd keeps the keys of the v2 API among the others.
+  // Skip members that emulate the v2 API, because they store its keys as normal v3 keys.
   const all = reachedHosts(observed).flatMap(([, on]) => (on.process?.environment[emulation] ? [] : [on]))
   const healthy = all.filter((on) => isHealthy(on))
   const current = healthy.length > 0 ? healthy : all

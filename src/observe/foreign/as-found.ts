@@ -18,7 +18,8 @@ export function asFound(cluster: Cluster, name: NodeName, on: ObservedHost): Obs
     found,
     process: { executable: found.executable, upS: found.upS, environment },
     unit: { ...on.unit, active: 'active', sub: 'running' },
-    // Its ports and data are those of our member. A script that runs its container has the same settings.
+    // Do not report the member itself, or a script that runs its container, as another etcd that uses our ports and
+    // data.
     others: on.others.filter((other) => heldData(clusterOn(cluster, name), other).length === 0),
     listening: [],
     holders: '',

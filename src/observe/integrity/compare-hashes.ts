@@ -38,12 +38,12 @@ export interface Integrity {
 
 export function compareHashes({ revision, members }: Hashes): Integrity {
   const hashed = members.filter((each) => 'hash' in each)
-  // Hashes are comparable only after the same compaction. But a member that lacks revisions differs anyway, and may
-  // have missed it for that reason.
+  // Compare only members with the same compaction revision. Also include those that lack revisions: they differ anyway,
+  // which may be why they have missed the compaction.
   const [alike = []] = groups(hashed, ({ compactRevision }) => compactRevision)
   const compared = hashed.filter((each) => alike.includes(each) || (each.isBehind && !alike[0]?.isBehind))
   const byHash = groups(compared, ({ hash }) => hash)
-  // Equal hashes prove nothing about later revisions, which a member has if it has applied entries twice.
+  // If all hashes are equal, compare the revisions: a member that has applied entries twice has extra ones.
   const [agreeing = [], ...others] = byHash.length > 1 ? byHash : groups(compared, ({ isBehind }) => isBehind)
   const hasMajority = agreeing.length >= quorumOf(members.length)
   const differing = hasMajority ? others.flat().map(({ name }) => name) : []
@@ -75,7 +75,10 @@ function noDifference(missing: readonly string[]): Finding {
   return { verdict: 'incomplete', message, next: compareAgain(missing) }
 }
 
-/** A new member may get the data of any other, so only one that differs may remain for `member replace`. */
+/**
+ * Advises to remove all differing members but one before `member replace`, as the new member may copy any member's
+ * data.
+ */
 function minority(names: readonly string[]): Finding {
   const [first = 'NODE', ...rest] = names
   return {

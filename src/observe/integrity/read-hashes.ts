@@ -22,7 +22,7 @@ export async function readHashes(context: ObserveContext, observed: ObservedStat
 async function readOnce(context: ObserveContext, observed: ObservedState): Promise<Hashes> {
   const asked = inTurn(context, observed)
   const revisions = asked.map((each) => each.revision).toSorted((a, b) => Number(a - b))
-  // A damaged member may have a revision that the others have compacted, or have not reached.
+  // Use the median, because a damaged member may have a revision that the others have compacted or not yet reached.
   const revision = revisions[Math.floor((revisions.length - 1) / 2)] ?? 0n
   const answers = new Map<string, MemberHash>()
   // One at a time, because a member applies no writes while it hashes (etcd-io/etcd#8910).

@@ -11,7 +11,10 @@ export function readClaim(cluster: Cluster, text: string): OperationRecord {
 }
 
 const mostCharacters = 2 ** 20
-/** A restore may replace a `member remove`, which suspends a `change-ip`, which suspends a CA rotation. */
+/**
+ * The deepest nesting of operation records. For example, a restore may replace a `member remove`, which suspends a
+ * `change-ip`, which suspends a CA rotation.
+ */
 const mostLevels = 6
 
 /** Such a record still blocks other commands: a newer release may have written it. */

@@ -11,7 +11,9 @@ export function loginIn(stdout: string): ObservedLogin | undefined {
   return kind === 'missing' || kind === 'wrong' ? { kind } : undefined
 }
 
-/** etcd checks the user of a read last, so this answer shows that the read itself was possible. */
+/**
+ * Whether etcd has rejected a read for lack of a login. etcd checks the user last, so the member could serve the read.
+ */
 export function wantsUser(answer: string): boolean {
   return /user name is empty|(?:etcdserver|auth): permission denied/.test(answer) && !answer.includes('corrupt cluster')
 }

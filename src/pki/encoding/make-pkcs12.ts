@@ -33,7 +33,7 @@ export async function makePkcs12(
   return new Secret(sequence(integer(3), dataContent(safes), authentication(safes, password)))
 }
 
-/** Programs accept no more: .NET allows 600000 in all. */
+/** Some programs reject high iteration counts: .NET allows 600000 for the whole file. */
 const iterations = 100_000
 
 const pkcs7Data = '1.2.840.113549.1.7.1'

@@ -95,7 +95,7 @@ function nameFaults(answer: Certificate, { requested }: AnswerCheck): Fault[] {
     is: `its common name is ${quoted(answer.name.cn)} instead of ${quoted(requested.cn)}`,
     next: "let the signer's profile take the subject from the request: etcd identifies users and members by the common name",
   }
-  // Members admit every certificate of this CA, and root may do everything. Of several common names, Go takes the last.
+  // The signer must never set the common name to root, which has all permissions. Go uses the last of several names.
   const isOther = requested.keepsCn
     ? answer.name.cn !== requested.cn
     : answer.name.cn?.split(', ').at(-1) === 'root' && requested.cn !== 'root'

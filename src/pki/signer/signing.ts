@@ -34,7 +34,7 @@ export interface SignerCa {
 export interface Signed<T> extends KeyPair {
   wanted: T
   requested: Requested
-  /** The stored requests that it makes needless: its own, and that of a renewal which an operation has overtaken. */
+  /** The stored requests to delete: the one for this certificate, and any pending renewal that it supersedes. */
   settles: PendingRequest[]
 }
 
@@ -205,7 +205,7 @@ function isStale({ since }: PendingRequest): boolean {
   return Date.now() - Date.parse(since) > 3_600_000
 }
 
-/** Refuses before a request is made, as a person would learn of it only from the answer. */
+/** Refuses an unusable signer before any request is made. Otherwise the user would find out only after the signing. */
 function refuseUnusable(
   { signer, adviceOnOtherCa }: Signing,
   { certificate, kinds = [] }: SignerCa,

@@ -3,7 +3,10 @@ import { suggest } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
 import type { Rejection } from '#pki/checks/verify-leaf.ts'
 
-/** Only warns, because the members run with these certificates, and their replacement needs a managed cluster. */
+/**
+ * Warns of flawed certificates. It does not refuse, because the members accept them, and etcd-deploy can replace them
+ * only once it manages the cluster.
+ */
 export function flawProblems(flaws: readonly Rejection[]): Problem[] {
   if (flaws.length === 0) return []
   const error = new DeployError({

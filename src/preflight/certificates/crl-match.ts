@@ -42,7 +42,8 @@ export async function lackedRevocations(
   const lists = reachedHosts(observed).flatMap(([, on]) => listOn(on, layoutOf(cluster).clientCrl) ?? [])
   const lacking = lists.filter(({ revoked }) => revoked.some(({ serial }) => !store.isRevoked(serial)))
   const ours = await Promise.all(lacking.map((crl) => isOurs(store, crl)))
-  // During a rotation, a CA that this copy lacks may have signed the list. It then counts for the clients of this copy.
+  // During a rotation, a CA that this pki/ lacks may have signed the list. From such a list, count only the revocations
+  // of clients that this pki/ knows.
   const isClient = ({ serial }: Revocation): boolean =>
     store.issued.some((leaf) => leaf.kind === 'client' && leaf.serial === serial)
   return lacking.flatMap(({ revoked }, index) => (ours[index] === true ? revoked : revoked.filter(isClient)))

@@ -44,7 +44,7 @@ export function signerDifferences(store: PkiStore | undefined): ErrorFacts[] {
   })
 }
 
-/** For the other commands with which a cluster gets its signer. */
+/** Returns the warnings about a CA that also signs for others, for commands other than `plan` and `up`. */
 export function sharedCaProblems(cluster: Cluster): Problem[] {
   return sharedCaWarnings(cluster).map((facts) => ({ error: new DeployError(facts), warning: true }))
 }

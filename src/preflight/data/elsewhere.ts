@@ -67,7 +67,7 @@ function elsewhere(
   const says = desired === undefined ? `no longer sets ${ownKeys}` : `sets ${keysNow} to ${desired}`
   const restore =
     is === undefined ? `remove ${keysNow} from the inventory again` : `restore ${ownKeys} in the inventory: '${is}'`
-  // The present paths are the word of these hosts, so no other host may get the command.
+  // These hosts have reported the paths, which are untrusted, so the suggested command must run only on them.
   const on = differ || hosts.length < cluster.nodes.length ? words`--on ${hosts.join(',')}` : []
   const line = `[ "$(systemctl show -p MainPID ${service.name})" = MainPID=0 ] && ${moves(now, { data, wal }).join(' && ')}`
   return refusalOn(hosts.join(', '), {

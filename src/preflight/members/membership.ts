@@ -144,7 +144,7 @@ function differs(cluster: Cluster, node: Node, member: MemberEntry, observed: Ob
   if (now !== undefined && !(isAt(cluster, node, member) && hasDesiredProtocol(cluster, node, member)))
     return moved(cluster, node, now, observed)
   const on = reached(observed, node.name)
-  // A member publishes its name when it starts, so a conversion can change it, and a return changes it back.
+  // A member that another tool runs may have another name: `adopt --convert` renames it, and `--revert` undoes that.
   const isOfOtherTool = on?.found !== undefined || on?.isReturned === true
   if (member.name === '' || member.name === node.name || isOfOtherTool) return []
   const message = `etcd knows this member as ${member.name}, the inventory calls it ${node.name}`

@@ -78,7 +78,9 @@ export function checkStopWhileCorrupt(observed: ObservedState): Problem[] {
   })
 }
 
-/** For example if the CA has expired: the others would not let a single restarted member connect again. */
+/**
+ * Advises to restart all members together. If the CA has expired, for example, a single restarted member cannot rejoin.
+ */
 function allTogether(): string[] {
   return [
     `${suggest`status`} shows why no member answers`,
@@ -89,7 +91,8 @@ function allTogether(): string[] {
 type Because = Extract<Verdict, { kind: 'refused' }>['because'] | 'writes-have-stopped'
 
 const words: Record<Because, (name: string) => Headline & { next: string | string[] }> = {
-  // Waiting for the missing members would keep the writes down for longer than the repair does.
+  // Offer --allow-downtime, because waiting for the missing members would block writes for longer than the repair
+  // takes.
   'writes-have-stopped': (name) => ({
     code: 'downtime-needed',
     message: `${name} is needed for quorum: the alarm NOSPACE already stops the writes, and reads would stop too until it is healthy again`,

@@ -3,7 +3,10 @@ import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { originOf, waysOut } from '#preflight/unfinished.ts'
 
-/** The command line does not repeat the claim. `lacks` describes the values that its command does not show. */
+/**
+ * The command line does not confirm an operation record that only hosts have. `lacks` describes the recorded values
+ * that the command to resume it does not show.
+ */
 export interface Unconfirmed {
   lacks: readonly string[]
 }

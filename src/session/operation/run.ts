@@ -113,8 +113,8 @@ export async function runOperation(
   const answers = await plan.ask?.()
   const prepared = await plan.prepare?.()
 
-  // The controller that has begun the operation has saved the snapshot. A host must not be able to suppress it with a
-  // claim.
+  // A resumed operation has its snapshot already. But a host could forge a record to skip the snapshot, so such an
+  // operation counts as new as long as it has changed nothing.
   const { own, wasClaimed } = found
   const isNew =
     own === undefined || (wasClaimed && (await progressOf(session.cluster, own, observed)).kind === 'nothing')

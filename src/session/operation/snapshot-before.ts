@@ -67,10 +67,13 @@ export function snapshotName({ name }: Cluster): string {
   return `${name}-${new Date().toISOString().replaceAll(/[:.]/g, '-')}.db`
 }
 
-/** Compression begins in these first seconds. */
+/**
+ * The download is measured for this long before its time is estimated, because compression starts only after some
+ * seconds.
+ */
 const measuredMs = 10_000
 
-/** Names the option once, if the download will take more than a minute. */
+/** Suggests `--use-backup` once, if the download of the snapshot will take more than a minute. */
 export function namingUseBackup(emit: Emit, now: () => number = Date.now): Emit {
   let since: Since | undefined
   let isNamed = false

@@ -71,7 +71,7 @@ export class EtcdProvider implements ClusterProvider {
     if (node === undefined) return []
     const probes = [hostProbe(this.#cluster, node, this.#before?.hosts.get(host)), etcdProbe(this.#cluster, node)]
     probes.push(...this.#moreProbes(host))
-    // Before a bootstrap, the peer ports must be reachable. Existing members wait for each other.
+    // Probe the peer ports only before a bootstrap. An existing cluster does not need this check.
     const asksPeers = when === 'before changes' && !this.#hasObservedCluster
     return asksPeers ? [...probes, peersProbe(this.#cluster, node)] : probes
   }

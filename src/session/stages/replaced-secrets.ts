@@ -30,7 +30,10 @@ export async function refuseReplacedSecrets(
   }
 }
 
-/** Records the secrets beside the passwords. A run without changes must not need the passphrase for that. */
+/**
+ * Adds the secrets' hashes to the password history. Skipped if no host has changed and the passphrase of the shared
+ * state is unavailable without a prompt.
+ */
 export async function recordSecrets(
   { cluster, state, reveal, changed }: Pick<Session, 'cluster' | 'state' | 'reveal' | 'changed'>,
   secrets: Secrets,

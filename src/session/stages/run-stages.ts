@@ -68,7 +68,7 @@ async function recordMembers(
   const store = await state.openPki().catch(() => undefined)
   if (store?.records.formed === undefined) return
   const members = membersToRecord(cluster, observed, store.records.formed.members)
-  // Controllers with their own logins would store a new shared state in turns.
+  // Ignore differences in SSH logins. Otherwise two controllers would keep overwriting each other's shared state.
   const isSame =
     withoutLogins(members) === withoutLogins(store.records.formed.members ?? []) && store.records.ended.length === 0
   if (cluster.state === undefined || !isSame) await store.records.recordMembers(members).catch(() => {})

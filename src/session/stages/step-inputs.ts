@@ -47,7 +47,8 @@ export async function withReadableSecrets(
   const readable: FeatureFiles[] = []
   for (const files of of) {
     try {
-      // An operation may have ended the old cluster meanwhile, so it must not wait for an answer.
+      // Do not ask during an operation: it may have stopped the old cluster already, so waiting would extend the
+      // downtime.
       await refuseReplacedSecrets(session, await readSecrets(session, [files]), { mayAsk: !areOptional })
       readable.push(files)
     } catch (error) {

@@ -56,7 +56,7 @@ function wave(event: Extract<RunEvent, { type: 'wave' }>, nowMs: number): Line {
     changes: changes.map(({ id, what }) => ({ id, what, outcome: 'waiting' })),
   }))
   const whats = [...new Set(event.changes.map(({ what }) => what))]
-  // One host may get the first files of the list of another.
+  // Omit a description that is the beginning of another, as when one host gets only some of the same files.
   const title = whats.filter((what) => !whats.some((other) => other.startsWith(`${what}, `))).join(', ')
   return { ...line('wave', `wave-${event.number}`, title, nowMs), rows }
 }

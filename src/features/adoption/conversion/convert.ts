@@ -47,7 +47,7 @@ export function convert(options: ConvertOptions): Promise<ExitCode> {
     let members = { cluster: session.cluster, isRootLent: false }
     return runOperation(session, options, {
       name: operationName,
-      // The record has no arguments, and `decide` asks again.
+      // A record from a host needs no confirmation: it has no arguments, and `decide` asks the user again.
       confirmClaim: () => ({}),
       cancellation: { undo: () => Promise.resolve() },
       observe: async () => {
@@ -166,7 +166,7 @@ async function decide(
   }
 }
 
-/** The checks that can come before the key of the CA is read for a certificate of root. The others need that login. */
+/** Runs the checks that need no login to etcd, before the CA key is read to issue a certificate for root. */
 async function checkWithoutLogin(
   session: Session,
   all: ReadonlyMap<NodeName, FoundEtcd>,
@@ -204,7 +204,9 @@ function refuseNothingFound(observed: ObservedState): void {
   })
 }
 
-/** Our unit would replace the one that must start again if the conversion fails. */
+/**
+ * Refuses a `service.name` equal to the previous unit's name. Our unit would overwrite the unit that a rollback needs.
+ */
 function checkName({ cluster }: Session, observed: ObservedState): Problem[] {
   return reachedHosts(observed).flatMap(([name, { found }]) =>
     found?.starter.kind === 'unit' && found.starter.name === `${cluster.service.name}.service`

@@ -44,7 +44,7 @@ export function checkLines(found: FoundMember, planned: Record<'client' | 'other
     ...[...accepted].map((port) => `accept port ${port}`),
     ...(clients ? ['accept clients'] : []),
     ...clientsOf(found)
-      // If the sockets of a port may change, only the answers at those that stay must not.
+      // If the user has accepted a change of a port's sockets, check only the URLs that the member keeps.
       .filter(([url]) => kept.includes(url) || !portOf(url).some((port) => accepted.has(port)))
       // The files of a container disappear with it.
       .filter((words) => !words.some((word) => /^\/proc\/|[\t\n]/.test(word)))
@@ -82,7 +82,7 @@ export function waysOut(differences: readonly OutsideDifference[], host: string)
 
 type Client = [url: string, ca: string, cert: string, key: string]
 
-/** Each is one process on the host, and all run at once. */
+/** Limits the client certificates to test, because each test is a process on the host and all run at once. */
 const mostCertificates = 16
 
 function foundUrls({ settings }: FoundMember): string[] {

@@ -41,7 +41,7 @@ export function withAccepted(cluster: Cluster, differences: readonly Difference[
   const nodes = cluster.nodes.map((node) => {
     const has = (kind: Difference['access']): boolean =>
       differences.some(({ member, access }) => member === node.name && access === kind)
-    // Neither a rule for peers nor a further CA changes the answer to a present client.
+    // A changed rule for peers or an additional CA does not affect existing clients, so neither counts here.
     const clients = differences.some(
       ({ member, access, subject, now, after }) =>
         member === node.name &&

@@ -15,7 +15,7 @@ export async function binariesOf(text: string | undefined, file: string): Promis
   return binaries
 }
 
-/** Installed programs stay in their directory, so the inventory names no other. */
+/** Adds `binaries` to the inventory. With `binaries.installed`, `paths.bin` becomes that same directory. */
 export function withBinaries(raw: Raw, binaries: unknown): Raw {
   if (binaries === undefined) return raw
   const bin: unknown = Reflect.get(Object(binaries) as object, 'installed')

@@ -24,7 +24,10 @@ export function keptSettings(etcd: FoundEtcd, future: Future): Record<string, un
   return Object.fromEntries(found)
 }
 
-/** Many guides write etcd's defaults out. One that a later release has changed stays, so that an upgrade keeps it. */
+/**
+ * Whether a flag only repeats etcd's default, so that the inventory can omit it. If the newest release has another
+ * default, the flag is kept, so that an upgrade does not change the value.
+ */
 function isUsual(name: string, value: string, version: string): boolean {
   const releases = [version, ...(defaultOf(name, newest) === undefined ? [] : [newest])]
   return releases.every((each) => flagEffect(name, value, each).key === flagEffect(name, undefined, each).key)

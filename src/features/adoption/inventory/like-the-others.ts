@@ -25,7 +25,7 @@ export function likeTheOthers(member: SurveyedMember, all: readonly SurveyedMemb
     if (!flag.startsWith('listen-')) return [[flag, text]]
     const all = text.split(',')
     const urls = all.filter(isOwn)
-    // If its address is unknown, loopback alone would shut its clients out. So it gets the default.
+    // If the member's own listen address is unknown, use the default: loopback alone would lock out its clients.
     const isUnknown = all.some(isOfOneHost) && !urls.some(isOfOneHost)
     if (!isUnknown) return [[flag, urls.join(',')]]
     return flag === 'listen-metrics-urls' ? [] : [[flag, 'unknown']]

@@ -37,7 +37,10 @@ export function nodeOf({ entry, address: ssh, etcd }: SurveyedMember): Raw {
   }
 }
 
-/** A member may advertise the port of a proxy. Only for a container is the advertised port that of the host. */
+/**
+ * Returns the port on which the member serves clients. The advertised port may belong to a proxy, so the listen ports
+ * decide. For a container, the advertised port is used, as its listen ports may not be the host's.
+ */
 function clientPort(advertised: readonly { port: number }[], etcd: FoundEtcd | undefined): number {
   const own = etcd?.root === '' ? socketsIn(urlsOf(etcd, 'client')).map(({ port }) => port) : []
   return advertised.find(({ port }) => own.length === 0 || own.includes(port))?.port ?? own[0] ?? 2379

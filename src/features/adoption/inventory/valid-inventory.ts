@@ -3,7 +3,7 @@ import type { InventoryProblem } from '#inventory/mistakes/describe.ts'
 import { examineInventory } from '#inventory/resolve.ts'
 import type { Examined } from '#inventory/resolve.ts'
 
-/** Stands for a release that etcd-deploy does not support. The conversion is refused for it. */
+/** The inventory gets this version if the running release is unsupported. Such a cluster cannot be converted. */
 export const oldestRelease = '3.3.27'
 
 /**
@@ -24,12 +24,12 @@ function remove(raw: Raw, path: InventoryProblem['path']): boolean {
   const [top = '', node = '', key = ''] = keys
   if (top === 'version' && raw['version'] !== oldestRelease) return Reflect.set(raw, 'version', oldestRelease)
   if (top === 'nodes' && keys.includes('address') && removeAt(raw, ['tls', 'ipAddresses'])) return true
-  // Two members on one host, or at one address: the first one leads to the cluster.
+  // If two members share a host or an address, drop the second node. The first is enough to reach the cluster.
   if (top === 'nodes' && ['address', 'ssh'].includes(key))
     return Object.keys(at(raw, ['nodes'])).length > 1 && removeAt(raw, [top, node])
   if (top === 'auth' && node !== 'root') return removeAt(raw, keys.slice(0, 3))
   if (!['nodes', 'settings', 'tls', 'service', 'paths'].includes(top)) return false
-  // A rule may name a key that is missing, such as the second of two that must fit together.
+  // The rejected key may not exist, as when a rule compares two keys. Then remove its nearest parent.
   const least = top === 'nodes' ? 3 : top === 'settings' ? 1 : 2
   for (let length = keys.length; length >= least; length--) if (removeAt(raw, keys.slice(0, length))) return true
   return false

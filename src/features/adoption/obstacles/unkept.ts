@@ -53,7 +53,7 @@ function directories({ etcd }: ReadMember, cluster: Cluster, node: Node): Unkept
   ]
 }
 
-/** Another scheme is an obstacle of TLS, and several URLs are one of their own. */
+/** Reports a peer URL that differs from the inventory's. Other checks report a wrong scheme or several URLs. */
 function peerAddress({ entry }: ReadMember, cluster: Cluster, node: Node): Unkept[] {
   const [url = '', ...others] = entry.peerUrls
   const desired = peerUrl(cluster, node).replace(/^https?/, url.startsWith('https:') ? 'https' : 'http')

@@ -17,7 +17,7 @@ export async function replacedProgram(
   const script = { text: readRelease, args: [executable] }
   const options = { what: 'read the release of the previous etcd', signal, timeoutMs: 30_000 }
   const output = (await runScript(hostOf(connections, host), script, options)).stdout
-  // Before 3.5, etcd tells no version on arm64 without a variable of its unit.
+  // Accept output without a version: on arm64, etcd before 3.5 prints none unless ETCD_UNSUPPORTED_ARCH is set.
   const found = /^(?:etcd Version: (\S+)|missing)$/m.exec(output)
   if (found === null || found[1] === version) return []
   return [

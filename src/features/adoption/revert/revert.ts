@@ -32,7 +32,7 @@ export function revert(names: string, options: ChangeOptions & ConsentOptions): 
       const host = reached(observed, name)
       return host?.found !== undefined && readAdopted(cluster, host) === undefined
     }
-    // A run that was interrupted may have returned some of them.
+    // Skip the members that an interrupted run has already reverted.
     const on = new Set([...(named ?? [])].filter((name) => !runsAsBefore(name)))
     if (on.size === 0) {
       emit({ type: 'note', message: `${names} runs as before already` })

@@ -39,7 +39,7 @@ export function obstaclesOf(
 
 function surveyed(cluster: Cluster, node: Node, etcd: FoundEtcd | undefined, observed: ObservedState): SurveyedMember {
   const { name } = node
-  // A member that rejects etcdctl tells no member list, but its obstacles may be the reason.
+  // If the member rejects etcdctl, there is no member list. Guess its entry, so that its obstacles are still reported.
   const clientUrls = etcd?.settings['advertise-client-urls']?.split(',') ?? []
   const presumed = { id: 'ID', name, peerUrls: [peerUrl(cluster, node)], clientUrls, isLearner: false }
   const entry = memberOfNode(cluster, name, observed) ?? presumed

@@ -35,7 +35,7 @@ export function initialMembers({ settings }: FoundEtcd): MemberEntry[] {
   }))
 }
 
-/** If root may not read the logs, a shared token and a known name must do. */
+/** Compares the cluster IDs. If they could not be read, compares the cluster tokens and the initial member names. */
 export function isSameCluster(seed: FoundEtcd, other: FoundEtcd): boolean {
   if (seed.ids !== undefined && other.ids !== undefined) return seed.ids.clusterId === other.ids.clusterId
   return (

@@ -56,7 +56,7 @@ export async function reachHosts(
   }
   const found = examine(fresh)
   if (found.kind === 'wrong') {
-    // The member list may have an address that is none for SSH, such as the name of a Unix socket.
+    // Try the addresses one by one to find those that SSH cannot use, such as the name of a Unix socket.
     for (const address of fresh) {
       if (fresh.length > 1) await reachHosts([address], about, hosts)
       else hosts.set(address, unusable(address, found.problems[0]?.reason))

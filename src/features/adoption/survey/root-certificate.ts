@@ -63,7 +63,7 @@ export async function lendRootCertificate(
     ? await signWithProgram(program, wanted, {
         requested: requestedOf(wanted, []),
         ca: { certificate },
-        // The login with this certificate proves it at once.
+        // Accept any deviation from the request, because the login that follows tests the certificate.
         tolerates: () => true,
         isTaken: () => false,
       })

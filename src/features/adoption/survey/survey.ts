@@ -104,7 +104,7 @@ async function surveyWith(
   }
 }
 
-/** Asks the first member that has let us read. */
+/** Reads etcd's users and roles through the first member that has accepted our login. */
 async function usersOf(
   members: readonly SurveyedMember[],
   hosts: ReadonlyMap<string, Reached>,
@@ -131,7 +131,10 @@ function seedsOn(hosts: ReadonlyMap<string, Reached>, port: number | undefined):
   })
 }
 
-/** If the first member does not tell the list, as without credentials on its host, one of those in its settings may. */
+/**
+ * Gets the member list from the first member. If that fails, for example without credentials on its host, asks the
+ * members named in `initial-cluster`.
+ */
 async function listMembers(
   hosts: Map<string, Reached>,
   [first, ...others]: readonly Askable[],
@@ -194,7 +197,7 @@ async function memberAt(
   hosts: ReadonlyMap<string, Reached>,
 ): Promise<SurveyedMember> {
   const isThis = ({ etcd }: Askable): boolean => etcd.ids?.memberId === entry.id
-  // SSH may not reach the peer address of the very host that the user has named.
+  // Search all connected hosts, because SSH may reach the member's host only at an address that the user has given.
   const [address, reached] = [...hosts]
     .filter(([each]) => each === presumed)
     .concat([...hosts])
@@ -206,7 +209,7 @@ async function memberAt(
     if (etcd.isEmbedded === true || (etcd.ids !== undefined && !isThis(each))) continue
     const answers = await each.answers()
     const status = parseEndpointStatus(answers.get('status') ?? '')
-    // With authentication, some releases tell their status only to a user.
+    // Fall back to the member's name: with authentication, some releases report their status only after a login.
     const hasName = (status === undefined || entry.id === '') && (etcd.settings['name'] ?? 'default') === entry.name
     if (isThis(each) || status?.memberId === entry.id || hasName)
       return {

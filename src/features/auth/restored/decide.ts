@@ -40,7 +40,8 @@ export async function decideUsers(known: Knowledge): Promise<Decision> {
   const mustBeOn = present?.isOn ?? known.wasOn ?? auth !== undefined
   if (auth === undefined && !mustBeOn) return { users: data }
   const isOn = mustBeOn || data.isOn
-  // An outdated inventory could open a closed cluster, and a survivor takes nothing back. So both wait for `up`.
+  // Apply the inventory's users only if the replaced cluster's users are unknown, or if it had authentication off and
+  // differs from the data. Otherwise leave that to `up`: an outdated inventory could grant revoked access again.
   const applies = auth !== undefined && (!present || (!present.isOn && changeLines(data, present).length > 0))
   const base = present ?? (applies ? undefined : data)
   const [users, roles] = [new Map(base?.users), new Map(base?.roles)]
@@ -56,7 +57,7 @@ export async function decideUsers(known: Knowledge): Promise<Decision> {
   const own = users.get(root) ?? { roles: [root], hash: '' }
   const login = isOn && known.kept !== undefined ? await loginOfRoot(known, known.kept) : undefined
   if (isOn) users.set(root, login === undefined ? own : { roles: own.roles, hash: await hashFor(login.secret, own) })
-  // With keys of its own, a cluster would accept earlier tokens, unless they have a lower revision.
+  // Raise the auth revision so that etcd rejects earlier tokens, even if the cluster keeps its signing key.
   const revision = Math.max(data.revision, present?.revision ?? 0) + 1_000_000
   return { users: { isOn, revision, users, roles }, ...(login && { login }) }
 }
@@ -66,13 +67,16 @@ export function secretOf(passwords: Passwords, user: string): Secret | undefined
   return password !== undefined && 'secret' in password ? password.secret : undefined
 }
 
-/** The cluster cannot come back without a login of root. So a random password takes the place of a locked one. */
+/**
+ * Chooses root's password for the restored cluster, which needs a login. It is random if no known password is usable.
+ */
 async function loginOfRoot({ present, passwords }: Knowledge, kept: readonly Secret[]): Promise<Decision['login']> {
   const declared = secretOf(passwords, root)
   const all = declared === undefined ? kept : [...kept, declared]
   const hash = present?.isOn === true ? present.users.get(root)?.hash : undefined
   for (const secret of all) if (!hash || (await matches(secret, hash))) return { secret, isRandom: false }
-  // etcd has another password than the hosts, so theirs was replaced with etcdctl.
+  // No known password matches, so root's was changed with etcdctl. Use the inventory's, unless that is the replaced
+  // one.
   if (declared !== undefined && kept.every((each) => each.reveal() !== declared.reveal()))
     return { secret: declared, isRandom: false }
   return { secret: new Secret(randomBytes(24).toString('base64url')), isRandom: true }

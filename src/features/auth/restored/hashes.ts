@@ -2,7 +2,10 @@ import type { Secret } from '#base/secret.ts'
 import type { AuthStore } from '#etcd/snapshot/auth-store.ts'
 import type { FoundAuth } from '../users/read.ts'
 
-/** Stands for a hash that etcd's API does not show. It is no Latin-1, so no database has it. */
+/**
+ * A placeholder for a hash that etcd's API does not return. Real hashes are read as Latin-1, which lacks this
+ * character.
+ */
 export const unread = '…'
 
 export function withUnreadHashes({ isOn, revision = 0, users, roles }: FoundAuth): AuthStore {

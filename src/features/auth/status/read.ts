@@ -26,7 +26,7 @@ export async function readForStatus(
   return reading
 }
 
-/** A command that only reads asks for no password. */
+/** Compares etcd's users with the inventory for a read-only command, which must not prompt for passwords. */
 export function compareWithoutAsking(
   cluster: Cluster,
   auth: Auth,

@@ -17,7 +17,7 @@ export function authRotateKey(options: ChangeOptions): Promise<ExitCode> {
     const members = await openMembers(whole)
     const { session, observed } = members
     await refuseEarly(session, observed, { recorded: await session.state.record.read() }).catch((error: unknown) => {
-      // This command is the way out if the members have a key that pki/ lacks.
+      // Ignore that the members have a key that pki/ lacks, because this command is the fix for that.
       if (!(error instanceof DeployError) || error.code !== 'token-key-unknown') throw error
     })
     const question =

@@ -24,7 +24,7 @@ import { parseAuth, readScript, type FoundAuth } from './read.ts'
 export interface Wishes {
   auth: Auth
   passwords: Passwords
-  /** The differences that the user has seen. Of those that appear until the locks are taken, no deletion is applied. */
+  /** The differences that the user has accepted. A deletion that is not among them is skipped. */
   allowed: readonly Difference[]
   turnsOn: boolean
   observed: ObservedState
@@ -47,7 +47,7 @@ export async function applyUsers(session: Session, options: ChangeOptions, node:
 function wanted(found: FoundAuth, { auth, passwords, allowed, turnsOn }: Wishes): Difference[] {
   const switches = turnsOn && !found.isOn
   const own = passwords.get(root)
-  // If root had another password after all, nothing could turn authentication off again.
+  // Test root's password before turning authentication on: with a wrong one, etcd-deploy would lock itself out.
   const checked =
     switches && own?.kind === 'same' ? new Map(passwords).set(root, { ...own, kind: 'unrecorded' }) : passwords
   const isAllowed = (difference: Difference): boolean =>
@@ -77,7 +77,7 @@ export function applyDifferences(
     if (differences.length === 0) return []
     const store = await session.state.openPki()
     session.changed.add(node.name)
-    // An interrupted run must have reported these, because the next one finds the passwords set.
+    // Report the new passwords before setting them. After an interruption, the next run would see no difference.
     onNewPasswords(
       before,
       differences.filter(({ kind }) => kind === 'password'),

@@ -41,7 +41,7 @@ export function askingReader(session: Session): PasswordReader {
   return { reveal: session.reveal, allowsOld: (user, refusal) => askForOldPassword(session, user, refusal) }
 }
 
-/** For a command that shows what `up` would do without a consent. */
+/** Reads passwords for a preview, which shows what `up` would do if the user confirmed nothing. */
 export function previewReader({ state }: Cluster, reveal: RevealSecret): PasswordReader {
   return { reveal, allowsOld: () => state === undefined }
 }

@@ -58,7 +58,7 @@ export function backupSettings(cluster: HostCluster, node: Node): string {
     hold_days: String(holdDays),
     copy_paths: copyPaths(backup.copyWith ?? []).join(' '),
     copies: backup.copyWith === undefined ? '' : 'yes',
-    // The script does not need them, but with this line the step notices that one was removed.
+    // The script ignores this line. It makes the file change when a secret is removed, so that the step detects that.
     secrets: Object.keys(backup.secrets).join(' '),
     ...(cluster.state && { shared_state: sharedStatePath(cluster) }),
     ...(backup.journalS !== undefined && {
@@ -118,7 +118,8 @@ export function sandboxForCopies(cluster: HostCluster): string[] {
   const { stateDir } = layoutOf(cluster)
   const { copyWith } = cluster.backup ?? {}
   const { data, wal } = cluster.paths
-  // `copyWith` may write to any mounted directory. Naming that here would stop the backups whenever its server hangs.
+  // `copyWith` may write to any mounted directory, so `strict` is impossible. Listing a network mount as writable would
+  // stop the backups whenever its server hangs.
   const protection =
     copyWith === undefined
       ? ['ProtectSystem=strict']
@@ -199,8 +200,8 @@ export function testTimer(cluster: Cluster, node: Node): string {
 }
 
 /**
- * The first run comes soon, because the time begins again with each boot and each change of the settings.
- * For the time until the next boot, see install-timers.sh.
+ * Returns a timer unit. Its first run comes soon, because the interval restarts at each boot and each change of the
+ * settings. install-timers.sh sets the schedule that applies until the next boot.
  */
 export function timerText(
   cluster: Cluster,

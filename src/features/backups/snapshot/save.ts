@@ -39,8 +39,7 @@ function save(file: string, options: CommonOptions): Promise<ExitCode> {
     const saved = await takeSnapshot(session, file, { resumes: true })
     const json: SavedSnapshotJson = { v: 1, type: 'snapshot', ...saved, revision: saved.revision ?? null }
     session.answer(`${options.json === true ? JSON.stringify(json) : text(saved)}\n`)
-    // So that a scheduled backup does not replace good snapshots with those of a member that lost the others, or is
-    // damaged.
+    // Exit with 4 if the member had no quorum or may be damaged, so that a backup script keeps its older snapshots.
     return saved.mayLackWrites === true || saved.notRead !== undefined ? exitCode.differs : exitCode.done
   })
 }

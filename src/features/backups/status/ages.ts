@@ -31,7 +31,7 @@ export function backupsStatus(facts: StatusFacts, backups: readonly BackupJson[]
   const { cluster, clusterId, now } = facts
   const { backup } = cluster
   if (backup === undefined) return null
-  // Those of a removed cluster do not have the current data.
+  // Ignore the backups of earlier clusters, which do not have the current data.
   const ofCluster = backups.filter((each) => clusterId === undefined || each.clusterId === clusterId)
   const own = ofCluster.filter(({ suspect, isFutureDated }) => suspect === null && !isFutureDated)
   const { everyS, testS } = backup
@@ -51,7 +51,7 @@ export function backupsStatus(facts: StatusFacts, backups: readonly BackupJson[]
     everySeconds: everyS,
     testSeconds: testS ?? null,
     backupDue: isDue(ages.newest?.ageSeconds, everyS),
-    // The settings contain the command, and may be newer than the timer.
+    // Count from the last change of the settings file, because `copyWith` may have been added after the timer.
     copyDue: backup.copyWith !== undefined && isDue(ages.copied?.ageSeconds, everyS, settings),
     testDue: testS !== undefined && isDue(ages.tested?.ageSeconds, testS),
   }

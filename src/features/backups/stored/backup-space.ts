@@ -21,7 +21,7 @@ export function keepProblems({ keep, directory }: Backup, listed: ListedHost): P
   const { freeBytes, reserveBytes, databaseBytes, isShared } = listed.disk
   const count = keep.last + keep.daily + keep.weekly
   const roomBytes = Math.max(0, freeBytes + usedBytes(listed) - reserveBytes)
-  // One more exists while it is saved.
+  // Count one more backup, because a new one is saved before the oldest is deleted.
   if (roomBytes >= (count + 1) * databaseBytes && roomBytes > 0) return []
   const fitting = Math.min(count - 1, Math.floor(roomBytes / Math.max(1, databaseBytes)))
   const beside = isShared ? ` beside the ${bytesText(reserveBytes)} that stay free for etcd` : ''

@@ -135,7 +135,9 @@ function secret(name: string, text: string): FilePut {
   return { path: `${folder}/${name}`, mode: 0o600, owner: 'root', group: 'root', content }
 }
 
-/** With them, only this test can read the data, also if the cluster has no TLS. */
+/**
+ * Creates throwaway certificates, so that only this test can read the restored data, even if the cluster has no TLS.
+ */
 async function certificates(): Promise<FilePut[]> {
   const root = await makeThrowawayRoot()
   return [secret('ca.crt', root.ca), secret('test.crt', root.certificate), secret('test.key', root.key.reveal())]

@@ -54,8 +54,8 @@ export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
     if (revoked.length > 0) await store.revoke(revoked, times)
     if (previous !== undefined && previous.notAfter < ca.certificate.notAfter && store.trusted.includes(generation)) {
       const until = ca.certificate.notAfter.toISOString().slice(0, 10)
-      // Members read the CA only when they start. With the expired one, they would not let a single restarted member
-      // connect again.
+      // Members read the CA only when they start. If it has expired, a rolling restart fails: the running members would
+      // reject the restarted one.
       const install =
         previous.notAfter <= now
           ? `The old certificate has expired, so restart all members together: ${suggest`stop`}, then ${suggest`up`}`

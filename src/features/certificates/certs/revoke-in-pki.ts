@@ -90,7 +90,7 @@ function memberWarnings(
   const names = new Set(
     leaves.flatMap(({ name, kind, serial }) => (kind !== 'client' && fresh.includes(serial) ? name : [])),
   )
-  // No member connects to a removed one.
+  // Warn only about current members: the certificate of a removed member is no longer in use.
   const inUse = [...names].filter((name) => name === sharedLeafName || cluster.nodes.some((node) => node.name === name))
   return inUse.map((name) =>
     name === sharedLeafName

@@ -78,7 +78,7 @@ async function storeOf({ state, cluster }: Session): Promise<PkiStore> {
   })
 }
 
-/** The others would reject such a member after their restart. */
+/** Throws if a peer certificate lacks the reserved name: after their restart, the other members would reject it. */
 function refuseUnnamed(cluster: Cluster, observed: ObservedState): void {
   const lacking = cluster.nodes.filter(({ name }) => {
     const on = reached(observed, name)

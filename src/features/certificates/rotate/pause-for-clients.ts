@@ -42,7 +42,10 @@ interface KnownClients {
   isDelivered: boolean
 }
 
-/** The next stage locks out every client that has missed this one, so a client that may exist is a reason too. */
+/**
+ * Lists the reasons to pause a CA rotation. The next stage locks out every client without the new files, so even the
+ * possibility of unknown clients is a reason.
+ */
 export function reasonsToPause(
   { tls, deliveries = [] }: Cluster,
   { clients, isForeign, isDelivered }: KnownClients,

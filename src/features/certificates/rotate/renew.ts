@@ -83,7 +83,10 @@ function leavingStopped(stages: readonly EtcdStage[]): EtcdStage[] {
   )
 }
 
-/** `refusal` is the answer of the usual run. It stands only if a certificate is due and cannot be renewed now. */
+/**
+ * Tries the renewal after the normal run was refused, for example because of an unfinished operation. Throws `refusal`
+ * if the state cannot be read, or if a certificate is due and cannot be renewed now.
+ */
 async function renewBeside(whole: Session, options: RotateOptions, renewal: Renewal, refusal: unknown): Promise<void> {
   const [all, live, store] = await Promise.all([observeHosts(whole), liveRun(whole), whole.state.openPkiToSign()])
   const session = withoutNewNodes(whole, all)
@@ -153,7 +156,10 @@ async function finish(
   })
 }
 
-/** Members that are not healthy may need their new certificates, so then no client machine may refuse the run. */
+/**
+ * Checks the client machines before the renewal. Skipped if a member is unhealthy: it may need its new certificate,
+ * which a problem on a client machine must not block.
+ */
 async function refuseDeliveriesEarly(session: Session, options: RotateOptions): Promise<void> {
   if (session.cluster.deliveries === undefined || !renewsClients(options)) return
   if (areAllHealthy(session.cluster, await observeHosts(session))) await refuseUndeliverable(session, options)

@@ -57,8 +57,8 @@ export async function rotateCaOf(session: Session, options: RotateOptions): Prom
 
 /** Takes the CA for `--abort` from `pki/`, because a host could name a CA that was replaced after its key leaked. */
 function confirmRotation(store: PkiStore, { args }: OperationRecord, options: RotateOptions): Verdict {
-  // Once `pki/` trusts only one CA, the recorded one only tells the last stage from the first, and no command returns
-  // to it.
+  // In the last stage, `pki/` trusts only the new CA. The host's `from` is then safe to use: it only identifies the
+  // stage, and no command can roll back to that CA.
   const isLastStage =
     store.next === undefined &&
     store.authorities.some(({ generation }) => generation === args['from'] && generation < store.generation)
@@ -100,8 +100,8 @@ async function decide(
   return {
     record: recordOf(own, from, aborting),
     check: async () => {
-      // A new rotation checks the clocks before it creates anything. Later, and on the way back, only new certificates
-      // depend on them.
+      // Only a new rotation checks the clocks here. When it is resumed or aborted, they matter only for new
+      // certificates.
       if (own === undefined && !aborting) refuseWrongClock(observed, cluster.tls.leafDays)
       if (!aborting) refuseUnfit(session, store, observed, options)
       await session.state.provePassphrase(store)

@@ -12,7 +12,10 @@ import { withLocalSession } from '#session/local-session.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { outstanding, refuseUnlessByHand } from './by-hand.ts'
 
-/** Keeps the good answers even if others are wrong, so that only those go back to the CA. Changes no host. */
+/**
+ * Imports signed certificates into `pki/`, and changes no host. Keeps the valid ones even if others are rejected, so
+ * that the CA must sign only the rejected ones again.
+ */
 export function certsAccept(paths: readonly string[], options: CommonOptions): Promise<ExitCode> {
   return withLocalSession({ ...options, changes: 'certs accept' }, async ({ cluster, store, printNote }) => {
     refuseUnlessByHand(cluster)
@@ -53,7 +56,7 @@ function readAnswers(store: PkiStore, files: readonly string[]): ReadAnswers {
   let leaves = 0
   for (const file of files)
     collecting(() => {
-      // A CA among the answers is their chain, unless a profile has made one of a request.
+      // Skip CA certificates, which are the chain. Keep one that matches a request: the signer used a wrong profile.
       const own = readCertificateFile(file).filter((each) => !each.isCa || store.signing.requestOf(each) !== undefined)
       if (own.length === 0) read.notes.push(`${file}: skipped, as it contains only CAs`)
       for (const certificate of own) collecting(() => take(store, read, certificate, file))

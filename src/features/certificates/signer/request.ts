@@ -35,7 +35,7 @@ export function certsRequest(options: RequestOptions): Promise<ExitCode> {
     refuseUnlessByHand(cluster)
     const directory = resolve(options.out ?? 'requests')
     refuseUnwritable(directory, 'the requests')
-    // The choice is easy to change only until the CA has signed.
+    // Check now whether the CA is shared with others, because changing the CA is harder once it has signed.
     refuse(session, sharedCaProblems(cluster))
     const observed = await observeHosts(session)
     const store = await storeFor(session, observed)
@@ -58,7 +58,9 @@ export function certsRequest(options: RequestOptions): Promise<ExitCode> {
   })
 }
 
-/** Before the first `up`, creates `pki/` after the same checks: hosts with a cluster must never meet a second one. */
+/**
+ * Opens `pki/`, or creates it after the checks of the first `up`, so that an existing cluster gets no second `pki/`.
+ */
 async function storeFor(session: Session, observed: ObservedState): Promise<PkiStore> {
   const { cluster, state, emit } = session
   const store = await state.openPkiToSign()

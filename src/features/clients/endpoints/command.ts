@@ -185,7 +185,10 @@ function usableClient(store: PkiStore, name: string | undefined): string | undef
   return name
 }
 
-/** `monitoring` issues a certificate without being asked for one. No other program shall depend on it by accident. */
+/**
+ * Lists the clients that may be chosen by default. Omits Prometheus, whose certificate `monitoring` issues
+ * automatically.
+ */
 function candidates(store: PkiStore): string[] {
   return usableClients(store).filter((name) => name !== prometheusName)
 }

@@ -14,7 +14,7 @@ export const limits = {
   revisionBytes: 2 ** 30,
   /** The deletion of a range is one revision, with an event for each key. */
   revisionEvents: 4_000_000,
-  /** A full segment of idle runs has a tenth of this. */
+  /** Ten times the number of `#` lines in a full segment of an idle cluster. */
   notes: 1_000_000,
 }
 

@@ -14,7 +14,7 @@ export async function journalInFiles(
   onBroken: (file: string, cause: string) => void,
 ): Promise<Journal> {
   const segments: Segment[] = []
-  // Browsers and some clients of object stores do that while they download.
+  // Browsers and some clients of object stores unpack .gz files while they download them.
   const unpacked = files.find(
     (file) => file.endsWith('.journal') && file.includes(`${clusterId}-`) && !files.includes(`${file}.gz`),
   )
@@ -36,7 +36,7 @@ export async function journalInFiles(
   })
 }
 
-/** Its name stays the same while it grows, so only its contents tell its revisions. */
+/** Describes the copy of a segment that is still growing. Its name has no revisions, so they are read from the file. */
 async function openSegment(
   file: string,
   sizeBytes: number,

@@ -96,7 +96,7 @@ export class Journal {
   }
 }
 
-/** The end of a sentence about something that the journal lacks. */
+/** Returns a suffix for messages about missing revisions, which names the hosts whose journal could not be read. */
 export function notAskedText(hosts: readonly string[]): string {
   return hosts.length === 0 ? '' : `; ${hosts.join(', ')} could not be asked`
 }

@@ -93,7 +93,7 @@ export function connectedHosts({ connections }: Pick<Session, 'connections'>): s
   return [...connections].flatMap(([name, { kind }]) => (kind === 'connected' ? [name] : []))
 }
 
-/** Other hosts have the journal too, so a lost connection is only a failure of this one. */
+/** Turns a lost connection into a failed result for that host. The command continues with the other hosts' journals. */
 export function asResult(signal: AbortSignal): (error: unknown) => { code: number; stdout: string; stderr: string } {
   return (error) => {
     if (signal.aborted || !(error instanceof DeployError)) throw error
@@ -117,7 +117,7 @@ export function parseListing(host: string, output: string, askedMs = 0): HostJou
   const failed = /^failed (.{0,500})/m.exec(output)?.[1]
   return {
     host,
-    // The node may have had another name.
+    // Use the node's current name, because the file names may contain an earlier one.
     segments: segments.map((segment) => ({
       ...segment,
       node: host,

@@ -14,7 +14,9 @@ export interface Segment {
   fromMs: number
   toMs: number
   sizeBytes: number
-  /** By so much the clock of its host is slow. The times above are corrected, those in the file are not. */
+  /**
+   * How far the host's clock is behind. `fromMs` and `toMs` are corrected for this, but the times in the file are not.
+   */
   behindMs?: number
 }
 

@@ -46,7 +46,7 @@ interface Backup {
   suspect: string | null
 }
 
-/** The newest first. A backup that the journal does not continue is no span. */
+/** Lists the periods that can be restored, the newest first. Each needs a backup and a journal that continues it. */
 export function restorableSpans(backups: readonly Backup[], all: readonly Segment[]): RestorableSpan[] {
   const ofClusters = [...Map.groupBy(all, ({ clusterId }) => clusterId)].flatMap(([clusterId, segments]) => {
     const spans = spansOf(segments)

@@ -30,7 +30,7 @@ interface Held extends Item {
 }
 
 /**
- * Leaves out the steps that would harm Kubernetes, and orders its others. The keys of other programs pass unchanged.
+ * Omits the writes that would harm Kubernetes, and sorts its remaining objects. Keys of other programs pass unchanged.
  */
 export async function* arranged(steps: AsyncIterable<KeyWrite>, arranging: Arranging): AsyncGenerator<KeyWrite> {
   const { search, now, remarks } = arranging

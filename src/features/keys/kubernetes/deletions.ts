@@ -24,7 +24,8 @@ export function namespaceEvents(events: readonly KeyEvent[]): NamespaceEvent[] {
 }
 
 /**
- * Returns the first known event of each deletion. That is its mark, unless a client has skipped it or it is compacted.
+ * Returns the first known event of each deletion of a namespace. Usually that event marks the namespace for deletion,
+ * unless a client has deleted the key directly or the event is compacted.
  */
 export function deletionsIn(events: readonly NamespaceEvent[]): NamespaceEvent[] {
   const marks = new Map<string, number | undefined>()

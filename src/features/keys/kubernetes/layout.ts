@@ -63,7 +63,7 @@ async function namespacedResources(kv: KvClient, root: string, revision: number)
     for (const place of places) if (place?.namespace !== undefined) resources.add(place.resource)
     const [last, place] = [kvs.at(-1), places.at(-1)]
     if (!more || last === undefined) return [...resources]
-    // The character after the slash is the zero.
+    // `0` follows `/` in ASCII, so `RESOURCE0` is the first key after all keys of this resource.
     range.key = place === undefined ? Buffer.concat([last.key, Buffer.of(0)]) : keyAt(root, `${place.resource}0`)
   }
 }

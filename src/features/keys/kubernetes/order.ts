@@ -23,7 +23,7 @@ export function layersOf<T extends Item>(items: readonly T[]): T[][] {
     for (const owner of owners) dependents.get(owner)?.push(item)
   }
   const isOwner = (item: T): boolean => dependents.get(item)?.length !== 0
-  // No chain of owners is as long as a phase.
+  // Phases are `items.length` levels apart, so that even the longest chain of owners fits into one phase.
   const levels = new Map(items.map((item) => [item, phaseOf(item, isOwner(item)) * items.length]))
   const placed = new Set<T>()
   const place = (queue: T[]): void => {
@@ -53,7 +53,7 @@ export function needsPause(earlier: readonly Item[], later: readonly Item[]): bo
   return [earlier, later].every((layer) => layer.some(({ object }) => object?.owners.length !== 0))
 }
 
-/** Finds an owner among these items by its UID. Of an encrypted one, only the name is known, so several may fit. */
+/** Returns a function that finds an owner by its UID. Encrypted owners are matched by name, so several may be found. */
 export function ownerFinder<T extends Item>(items: readonly T[]): (of: Item, owner: Reference) => T[] {
   const known = Map.groupBy(items, ({ object, namespace = '', name }) => object?.uid ?? `${namespace}/${name}`)
   return ({ namespace = '' }, { uid, kind, name }) => {
@@ -66,8 +66,8 @@ export function ownerFinder<T extends Item>(items: readonly T[]): (of: Item, own
 }
 
 function phaseOf({ resource, object }: Item, isOwner: boolean): number {
-  // kube-apiserver creates nothing in a missing namespace. So until then, no controller can replace an object that is
-  // still to come, such as the ServiceAccount `default`, a claim or a generated password.
+  // Restore namespaces late. kube-apiserver creates nothing in a missing namespace, so no controller can replace an
+  // object that is not restored yet, such as the ServiceAccount `default`, a claim or a generated password.
   if (resource === 'namespaces') return isOwner ? 2 : 5
   // Kubernetes releases a volume whose claim is missing, and may delete its data.
   if (resource === 'persistentvolumes' || resource === 'ipaddresses') return 4
@@ -80,7 +80,10 @@ export const definitions = 'apiextensions.k8s.io/customresourcedefinitions'
 const workloads = new Set(['cronjobs', 'daemonsets', 'deployments', 'statefulsets', 'services/specs'])
 const usuallyOwned = ['replicasets', 'jobs', 'pods', 'configmaps', 'secrets']
 
-/** Orders a layer. Controllers find what they need, and an owner tends to share a transaction with what it owns. */
+/**
+ * Returns an object's position within its layer. Objects that controllers need come first. Owners come late, so that
+ * they tend to share a transaction with their dependents.
+ */
 function rankOf({ resource, object }: Item, isOwner: boolean): number {
   if (resource === definitions || resource === 'serviceaccounts') return 0
   const isCustom = resource.includes('.')

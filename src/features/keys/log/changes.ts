@@ -1,7 +1,7 @@
 import type { KeyEvent } from '#etcd/kv/model.ts'
 import type { ChangeKind } from '../compare.ts'
 
-/** The keys with the same fate in one revision, or in a burst of revisions. */
+/** The keys that had the same kind of change in one revision, or in a burst of revisions. */
 export interface Change {
   kind: ChangeKind
   from: number
@@ -83,7 +83,7 @@ function splitAtGaps(changes: readonly Change[], most: number): Change[][] {
 /** A change shortly before a burst is no part of it: the revision before the burst would be too early. */
 function splitOffStrays(run: readonly Change[]): Change[][] {
   const gaps = run.slice(1).map(({ from }, index) => from - (run[index]?.to ?? 0))
-  // Few changes show no rhythm, so they belong together only if they follow each other directly.
+  // A few changes have no typical gap to compare with, so group only consecutive revisions.
   if (run.length < largeKeys) return splitAtGaps(run, 1)
   const usual = gaps.toSorted((a, b) => a - b)[gaps.length >> 1] ?? 1
   const strays = gaps.findIndex((gap) => gap <= 4 * usual)

@@ -99,7 +99,7 @@ async function firstRevision({ session, member, args }: LogSearch, since: Moment
     throw usageError(`the cluster has not reached revision ${since.revision}; its newest is ${member.revision}`)
   }
   const era = eraOf(timeline, since)
-  // The revisions of any other cluster say nothing about these.
+  // Use only times of this cluster and of those that it was restored from. Revisions of other clusters are unrelated.
   const mark = timeline.line.includes(era) ? await markAt(session, era, since) : undefined
   if (mark === undefined) throw timeUnknown(args, since.timeMs, timeline)
   return mark.revision + 1

@@ -25,7 +25,7 @@ export async function readLog(
   const timeline = await member.timeline()
   const confirmStall = (from: number): Promise<void> => {
     const risk = `${countText(member.revision - from + 1, 'revision')} from etcd's history, which can stall the writes of a member for minutes`
-    // Half the limit leaves time to run this command in a busy cluster.
+    // Suggest half the limit, so that a busy cluster is still within the limit when the user runs the command.
     const shorter = suggest`keys log ${args} --since ${member.revision - mostRevisionsBehind / 2}`
     const next = [`for a shorter search: ${shorter}`, 'to accept the stall, add --yes']
     const refusal = refusedError({ code: 'history-too-long', message: `the search would read ${risk}`, next })

@@ -49,7 +49,7 @@ export function logText(log: KeysLogJson, args: Suggestion, colors: Colors): str
     from <= to && `searched the revisions ${from} to ${to}`,
     ...restores.map(jumpText),
     ...missing.map((span) => {
-      // Without backups, only the height of the revision hints at a restore.
+      // Without backups, restores are unknown. A very high revision suggests one, because a restore raises it.
       const orSkipped = restores.length === 0 && span.to > 2 * farRevisions ? ', or a restore has skipped them' : ''
       return `etcd has compacted the revisions ${span.from} to ${span.to}${orSkipped}, so their changes are unknown`
     }),
@@ -60,7 +60,10 @@ export function logText(log: KeysLogJson, args: Suggestion, colors: Colors): str
   return lines.filter((line) => line !== false).join('\n')
 }
 
-/** Points before the largest deletion, and before the last deletion of a namespace. Never into the middle of that. */
+/**
+ * Suggests the revisions just before the largest deletion and before the last deletion of a namespace. Avoids revisions
+ * at which a namespace is partly deleted.
+ */
 function hints(changes: readonly ChangeJson[], args: Suggestion): string[] {
   const marks = changes.filter(({ isDeletionMark }) => isDeletionMark)
   const worst = changes

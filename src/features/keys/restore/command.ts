@@ -56,7 +56,7 @@ async function restore(run: Run, request: Request): Promise<ExitCode> {
   }
   try {
     const hasWrites = await confirmed(run, plan)
-    // If another run has the locks, etcd may compact the old values before it ends.
+    // Save the plan before locking. If another run holds the locks, etcd may compact the old values before a retry.
     if (hasWrites && target.kind !== 'undo') await keep()
     return await withLocks(session, async (locked) => {
       // A restore that is undone must not be resumed.
@@ -64,7 +64,7 @@ async function restore(run: Run, request: Request): Promise<ExitCode> {
       if (!hasWrites)
         return reportResult(session, plan, options, { written: 0, conflicts: [], deletedAgain: [], undoFile: null })
       await keep()
-      // The writes run no script on a host, which is what the history notices by itself.
+      // Notify the history explicitly: it detects only scripts on hosts, and these writes use etcd's API.
       locked.fence.log?.onChange()
       return applyPlan({ ...search, session: locked }, plan, options)
     })
@@ -112,7 +112,7 @@ async function confirmed({ session, member }: Run, plan: Plan): Promise<boolean>
   )
   emit({ type: 'note', message: `${heading}:`, lines: [...lines, ...warnings] })
   const operation = unfinishedOperation(member.observed, await session.state.record.read())
-  // Other operations keep the data, and a deleted key cannot wait for a rotation that rests for months.
+  // Only an operation that replaces the cluster blocks this command. A CA rotation may be paused for months.
   const replacing = operation && traitsOf(operation).formsNewCluster === true ? operation : undefined
   refuse(session, [
     ...checkUnfinished(replacing, undefined, member.observed),

@@ -42,7 +42,7 @@ export async function newPlan(
     cluster: session.cluster.name,
     clusterId: member.clusterId,
     time: new Date().toISOString(),
-    // After the next deletion of the namespace, the same words mean another revision.
+    // Record the exact revision, because the typed command selects another one if the namespace is deleted again.
     command:
       target.kind === 'deletion' ? (await requestOf('', { ...options, revision: String(revision) })).command : command,
     typed,

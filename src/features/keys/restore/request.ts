@@ -58,7 +58,10 @@ export async function requestOf(text: string, options: RestoreOptions): Promise<
   return { ...selection, command, typed: commandAt(options.at), target }
 }
 
-/** After an hour, `--at '10m ago'` is about another mistake, and must not write the values of the old plan. */
+/**
+ * Whether this request resumes the saved plan. A relative time such as `--at '10m ago'` matches only for an hour: after
+ * that, the user probably means another incident.
+ */
 export function resumes({ command, typed }: Request, header: Header, nowMs: number): boolean {
   return header.command === command || (header.typed === typed && nowMs - Date.parse(header.time) < 3_600_000)
 }

@@ -34,7 +34,7 @@ export interface Written {
 
 /** Enough to hide the latency of the connection, and few enough to leave the cluster to its clients. */
 const inFlight = 4
-/** An election, or a member that is catching up, takes less. */
+/** How long to retry a write. This is enough for an election, or for a member to catch up. */
 const patienceMs = 60_000
 const pauseMs = 1000
 

@@ -60,7 +60,10 @@ export function install(options: MaintainOptions): Promise<ExitCode> {
   })
 }
 
-/** The first run records the schedule on the hosts, so that `status` misses it even if the timer never fires. */
+/**
+ * Starts the timer and a first run. That run records the schedule on the hosts, so that `status` can report a timer
+ * that never fires.
+ */
 async function start(units: Units): Promise<void> {
   const timer = `${units.name}.timer`
   await systemctl(units, 'daemon-reload')

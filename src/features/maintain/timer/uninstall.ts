@@ -13,7 +13,7 @@ import { systemctl, unitsOf } from './systemd.ts'
 
 export function uninstall(options: CommonOptions): Promise<ExitCode> {
   let removed: string | undefined
-  // Before the logins, as the timer of a cluster whose hosts are gone must be removable too.
+  // Remove the timer before connecting, so that this also works if the hosts no longer exist.
   const adapt = async ({ cluster }: Pick<Session, 'cluster'>): Promise<Cluster> => {
     removed ??= await removeTimer(cluster)
     return cluster

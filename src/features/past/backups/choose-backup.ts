@@ -66,7 +66,7 @@ export function doubtsAbout({
   return doubts.flatMap((doubt) => (doubt === false ? [] : warningOn(host, { message: `${name} ${doubt}` })))
 }
 
-/** A date that was in the future still misleads after it has passed. */
+/** Warns of backups from a wrong clock: dated in the future, or dated after `chosen` although their data is older. */
 function misdated(chosen: BackupJson, own: readonly BackupJson[]): Problem[] {
   const isLater = ({ time, revision }: BackupJson): boolean =>
     revision < chosen.revision && Date.parse(time) > Date.parse(chosen.time) + clockToleranceMs
@@ -86,7 +86,7 @@ const dropDays = 14
 
 function recentDrop(chosen: BackupJson, older: readonly BackupJson[]): Problem[] {
   const since = Math.min(Date.now(), Date.parse(chosen.time)) - dropDays * 86_400_000
-  // A host may have marked a backup that is older than the last one of another host with the same drop.
+  // Several hosts may have marked a backup before the same drop of keys. Use the newest of these.
   const before = older.find(
     ({ drop, suspect, revision }) =>
       drop !== null && suspect === null && revision < chosen.revision && Date.parse(drop.time) >= since,

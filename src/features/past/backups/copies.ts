@@ -40,7 +40,7 @@ export function copiedBackups(cluster: Cluster, { directory, files }: Copies): C
   const found = files.flatMap((file) => {
     const [, prefix, given] = backupName.exec(basename(file)) ?? []
     if (given === undefined) return []
-    // `cp {file}` gives a backup a name without the cluster, but not its description.
+    // With `cp {file}`, the backup's name lacks the cluster prefix, but the name of its description has it.
     const info = descriptions.get(keyOf(file)) ?? descriptions.get(`${cluster.name}-${given}`)
     const description = info === undefined ? undefined : descriptionIn(info)
     const facts = new Fields(description ?? '')
@@ -77,7 +77,7 @@ function descriptionIn(file: string): string | undefined {
   }
 }
 
-/** Years of copies. */
+/** Limits the search in a directory of copies. This is enough for years of backups. */
 const mostEntries = 2_000_000
 
 function addFiles(copies: Copies, directory: string, depth: number, budget: { left: number }): void {
@@ -102,7 +102,10 @@ function addFiles(copies: Copies, directory: string, depth: number, budget: { le
   }
 }
 
-/** Hosts may write into the directory. With a link, they could have another file of the controller sent to them. */
+/**
+ * Whether a symbolic link is safe to follow. A host that can write to the directory could otherwise link to any file of
+ * the controller, and receive it in a restore.
+ */
 function leadsToCopy(link: string, directory: string): boolean {
   try {
     const target = realpathSync(link)

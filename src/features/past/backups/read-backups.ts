@@ -30,7 +30,9 @@ export async function readListing(session: Warning): Promise<Listing> {
   return listingOf(hosts)
 }
 
-/** For callers that conclude nothing from a missing backup. */
+/**
+ * Lists the backups without the hosts that could not be read. Do not use it to conclude that a backup does not exist.
+ */
 export async function readBackups(session: Warning): Promise<BackupJson[]> {
   return (await readListing(session)).backups
 }

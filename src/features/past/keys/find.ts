@@ -75,7 +75,10 @@ export function timeUnknown(args: Suggestion, timeMs: number, { doubt }: Timelin
   })
 }
 
-/** Only warns, because a restore of the whole cluster also gives all members new IDs. */
+/**
+ * Reads the keys from the backup or file that the user names. If it has no member in common with the cluster, this only
+ * warns, because a restore also gives all members new IDs.
+ */
 async function fromNamed(search: Search, wanted: Extract<Wanted, { kind: 'from' }>): Promise<Past> {
   const { session, member } = search
   const past = await readFrom(session, wanted, search)

@@ -18,9 +18,9 @@ export class Timeline {
   /** The oldest first. */
   readonly eras: readonly Era[]
   readonly present: Era
-  /** The end of a sentence about something that the hosts lack. It lists those that could not be asked. */
+  /** A suffix for messages about missing data, which names the hosts that could not be read. */
   readonly doubt: string
-  /** The present era, and those before it as far as each restore has raised the revision. The newest first. */
+  /** The present era and its predecessors, the newest first. It ends at a restore that did not raise the revision. */
   readonly line: Era[] = []
   /** The newest first. */
   readonly jumps: Jump[] = []
@@ -34,7 +34,8 @@ export class Timeline {
       this.line.push(era)
       era = eras.findLast((each) => each.beginMs <= beginMs && each.last + farRevisions <= first)
       const from = (era?.last ?? 1) + 1
-      // Without the first backup of the later cluster, the usual size of a jump must do.
+      // If the restored cluster's first backup is gone, assume that the restore raised the revision by the usual
+      // amount.
       const to = isRestored ? first : Math.min(first, from - 1 + 2 * farRevisions)
       if (era !== undefined || (isRestored && first > farRevisions))
         this.jumps.push({ from, to, earlierClusterId: era?.clusterId ?? null })

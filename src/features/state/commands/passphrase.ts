@@ -42,8 +42,8 @@ export function statePassphrase(options: PassphraseOptions): Promise<ExitCode> {
     const parts = partsOf(session, command, vaultIn(session, [next]))
     const { local, replica } = parts
     await fetchNewer(parts, emit)
-    // The stored inventory is code, which anyone with the old passphrase may have written. The new one vouches only for
-    // the local files.
+    // Store only the local inventory under the new passphrase. The stored inventory is code, which anyone with the old
+    // passphrase could have changed.
     const own = writtenInventory(cluster)
     const other = outdatedOf(local.position(), own)
     if (other !== undefined) await confirmUndoing(session, local, other)

@@ -80,7 +80,7 @@ export async function resolveFork(
         throw doesNotFit(kept, merged.misfits, [
           `keep the branch that fits: ${suggest`state resolve --keep ${other.name}`}`,
         ])
-    // If each branch has changed other members, one must still be chosen.
+    // If no branch fits all members, accept the user's choice, unless it is the only branch or a state is unreadable.
     if (others.length === 0 || locked.length > 0)
       throw doesNotFit(kept, merged.misfits, [
         `check the passphrase for typing errors, then get the newest state: ${suggest`state fetch`}`,

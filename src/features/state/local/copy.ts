@@ -16,7 +16,9 @@ import { isTaken, takeTurn } from './turn.ts'
 export interface Position {
   /** The state that it has fetched or stored last. */
   base?: (Manifest & { digests: Digests }) | undefined
-  /** States that it has begun to store since. A host that is away may have one, so the next state replaces them too. */
+  /**
+   * States whose upload began after `base`. An unreachable host may have one, so the next state must replace them too.
+   */
   attempts?: readonly Entry[] | undefined
   /**
    * This is set while the changes since `base` can be dropped, because they have reached no host and no client, or are
@@ -24,8 +26,8 @@ export interface Position {
    */
   busy?: 'run' | 'fetch' | undefined
   /**
-   * The applied inventory that was this controller's too: its `meaningOf` and `sharedValues`, and the `spellingOf` the
-   * local files then.
+   * The last applied inventory that matched the local one. `meaning`, `values` and `spelling` are the results of
+   * `meaningOf`, `sharedValues` and `spellingOf` at that time.
    */
   agreed?: { meaning: string; spelling: string; values?: Record<string, unknown>; at?: string } | undefined
 }
@@ -50,7 +52,10 @@ export class LocalCopy {
     return existsSync(this.#record) ? files.set(recordName, readFileSync(this.#record)) : files
   }
 
-  /** A lost position costs nothing but a comparison of the files with those on the hosts. */
+  /**
+   * Returns an empty position if its file is missing or damaged. The local files are then compared with the hosts'
+   * state.
+   */
   position(): Position {
     try {
       const position = JSON.parse(readFileSync(join(this.folder, 'position.json'), 'utf8')) as Position

@@ -32,7 +32,7 @@ export async function writePki(folder: string, files: Files): Promise<void> {
   const inside = [...files].flatMap(([path, bytes]) =>
     path.startsWith('pki/') ? [[path.slice(4), bytes] as const] : [],
   )
-  // A run that has read an older revision must find the next one taken.
+  // Fill unused revision numbers with placeholders, so that a run which has read an older revision cannot publish one.
   const used = new Set([...files.keys()].map(revisionIn))
   const gaps = Array.from({ length: newestRevision(files.keys()) }, (_, index) => index + 1).filter(
     (each) => !used.has(each),

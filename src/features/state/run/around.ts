@@ -79,9 +79,9 @@ async function fetchAndWork(
   await keeper.begin(await standingAfterFetch(session.cluster, command))
   await reportOutdated(keeper, parts, { command, options })
   if (keeper.obstacle !== undefined && keeper.isRescue) warnOfObstacle(session, keeper.obstacle)
-  // A warning would not be printed by a run with nothing to do, and the next renewal would fail.
+  // Fail instead of warning: an unattended run with nothing to do prints no warnings, and the next renewal would fail.
   if (keeper.obstacle !== undefined && sharedState === 'required') throw keeper.obstacle
-  // Its requests leave the controller, although it changes no host.
+  // This command changes no host, but hands out certificate requests, so its changes of pki/ must be stored.
   if (sharedState === 'locked') return keeper.changing(() => work(session))
   if (proves) await keeper.prove()
   if (sharedState === 'proven first' && kind === 'changes') await keeper.inventory.askIfOutdated()
@@ -89,8 +89,8 @@ async function fetchAndWork(
 }
 
 /**
- * The work may begin at once only if it neither asks nor writes before it has read the hosts. `up` does so if another
- * inventory was applied, or if ended clusters have left members.
+ * Whether the command may start before the check for a newer state. It must not ask or write before reading the hosts,
+ * which `up` does if another inventory was applied or if members of ended clusters remain.
  */
 function mayBeginAtOnce({ inventory: { standing } }: Keeper, { local, replica }: Parts): boolean {
   const position = local.position()
@@ -125,7 +125,10 @@ async function finish(keeper: Keeper, isDone: boolean): Promise<void> {
   }
 }
 
-/** Only a command that changes the cluster stops for the question. `--yes` is the answer to its own questions. */
+/**
+ * Reports an outdated inventory. A command that changes the cluster also offers to update the file, but not with
+ * `--yes`, which answers only the command's own questions.
+ */
 async function reportOutdated(keeper: Keeper, { local }: Parts, run: SharedRun): Promise<void> {
   const { session } = keeper
   const { standing } = keeper.inventory
@@ -142,7 +145,10 @@ async function reportOutdated(keeper: Keeper, { local }: Parts, run: SharedRun):
   if (inventory !== 'applies') warnIfOutdated(session.emit, standing)
 }
 
-/** A check that compares an old file with the members advises to remove a new one, or to move back. */
+/**
+ * Replaces the advice of errors that an outdated inventory has caused. The usual advice would undo newer changes, for
+ * example by removing a new member.
+ */
 function replaceOldAdvice({ outdated, conduct, written }: Standing, error: unknown): void {
   if (outdated === undefined || conduct !== 'own' || outdated.difference === 'unknown') return
   for (const problem of error instanceof DeployErrors ? error.problems : [error])

@@ -25,7 +25,7 @@ import { RunInventory } from './run-inventory.ts'
  */
 export class Keeper implements Sharing, LockKeeper {
   readonly probe: Script
-  /** The session for the work, whose locks lead here. */
+  /** The session that the command uses. Its locks call this keeper. */
   readonly session: Session
   readonly inventory: RunInventory
   /** Why no state can be stored in this run. */
@@ -72,7 +72,8 @@ export class Keeper implements Sharing, LockKeeper {
     await this.inventory.askIfOutdated()
     if (part !== 'all') return
     await this.inventory.beforeApplyingAll()
-    // Only `up` often has nothing to do. An operation must not find out after its snapshot and its questions.
+    // Check the passphrase now, before an operation saves its snapshot and asks questions. `up` is exempt, because it
+    // often has nothing to store.
     if (commandTraits(this.#command).inventory !== 'applies') await this.#unlessRescue(() => replica.key())
   }
 
@@ -153,7 +154,7 @@ export class Keeper implements Sharing, LockKeeper {
     this.#endTurn?.()
   }
 
-  /** Hosts change in parallel, and each asks first. */
+  /** Queues the calls of `#storeIfDue`, because hosts change in parallel and each change calls this first. */
   #checkpoint(isChanging: boolean): Promise<void> {
     const turn = this.#queue.then(() => this.#storeIfDue(isChanging))
     this.#queue = turn.catch(() => {})

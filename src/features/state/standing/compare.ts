@@ -37,7 +37,7 @@ export function outdatedOf({ base, agreed }: Position, written: WrittenInventory
   const common = agreed?.values ?? (noted && sharedValues(noted))
   const values = common === undefined ? theirs : merged(common, theirs, ours)
   const isEarlier = applied.earlier?.includes(digestOfValues(ours)) === true
-  // What looks like an edit may be a change from the repository that its author has applied and reverted since.
+  // The local file may contain a change that another controller has applied and since reverted. That is no local edit.
   const wasReverted = isEarlier && agreed?.at !== undefined && agreed.at !== applied.at
   if (isDeepStrictEqual(values, ours) && !wasReverted) return undefined
   const unedited = { own, applied, values: theirs, canUpdate: true }
@@ -64,7 +64,7 @@ export function conductOf(command: string | undefined, difference: Difference, u
   if (inventory !== undefined) return 'own'
   const resumes = unfinished !== undefined && `${command} `.startsWith(`${unfinished} `)
   if (kind !== 'changes' || resumes) return 'applied'
-  // A new passphrase must vouch only for the local file.
+  // Commands such as `state passphrase` use the local file, as they must not trust code stored with the old passphrase.
   return difference === 'old' && sharedState !== 'own' ? 'update first' : 'own'
 }
 
@@ -82,11 +82,13 @@ export async function noteIfApplied(local: LocalCopy, own: WrittenInventory): Pr
   const { base, agreed } = local.position()
   if (base === undefined || !isApplied(base.inventory, own) || local.isInUse()) return
   if (agreed?.at === base.inventory.at) return
-  // Without this note, the user is only asked once more.
+  // Ignore a failed write: at worst, the user is asked once more.
   await local.update(agreement(base.inventory, own)).catch(() => {})
 }
 
-/** A file that one side could not read counts as the same, if both name it alike. */
+/**
+ * If `inventory` lacks the signer's CA, copies it from the first argument, provided that both name the same CA file.
+ */
 function withCaOf<T extends WrittenInventory>({ signerCa, value }: WrittenInventory, inventory: T): T {
   const isSameFile = signerIn(value)?.ca === signerIn(inventory.value)?.ca
   return isSameFile && signerCa !== undefined ? { signerCa, ...inventory } : inventory

@@ -46,7 +46,7 @@ export function appliedWith({ applied }: Outdated, cluster: Cluster): WrittenInv
   const [shared, before] = [sharedValues({ value: own }), signerIn(applied.value)]
   const value = forController(shared, applied.value, own, before && signerAccess(applied))
   const edited = withValues(applied.main, sourceIn(applied), applied.value, value)
-  // A controller that takes over notices if the files do not yield the values.
+  // If the source cannot be edited, keep it. A controller that takes over detects that it differs from the values.
   const main = edited.kind === 'edited' && { [applied.main]: Buffer.from(edited.text).toString('base64') }
   return { ...applied, value, sources: { ...applied.sources, ...main } }
 }

@@ -25,7 +25,9 @@ export function appliedText({ applied: { by, at }, own, values, difference }: Ou
   return `${by} has applied a ${difference === 'unknown' ? 'different' : 'newer'} inventory at ${timeText(at)} (${shown})`
 }
 
-/** The option asks no question, so the advice itself names a program that the update would bring. */
+/**
+ * Returns advice on updating the inventory. It shows a new `signWith` program, as `--update-inventory` does not ask.
+ */
 export function updateAdvice(outdated: Outdated, file: string): string[] {
   if (!outdated.canUpdate) return [`to see their changes, and get their files: ${suggest`state fetch`}`]
   const program = hasNewSigner(outdated) ? signerIn(outdated.applied.value)?.signWith : undefined

@@ -18,7 +18,7 @@ import { appliedText, textDiff } from './report.ts'
 import { hasNewCa, hasNewSigner, placeCa, signerAccess } from './signer.ts'
 import { forController, type Values } from './values.ts'
 
-/** `copied`: the new files are code of another controller, and only the next run finds out what they yield here. */
+/** `copied`: the files of another controller have replaced the inventory, and only the next run can load them. */
 export type Update = { kind: 'edited' | 'copied'; cluster: Cluster } | { kind: 'declined' } | { kind: 'impossible' }
 
 /**

@@ -41,8 +41,8 @@ export function merged<T>(base: unknown, winner: T, other: T): T {
 }
 
 /**
- * Makes a whole inventory of shared values, for the controller with the inventory `ownValues`. The other inventory
- * gives only what a new node, secret or release cannot do without. The caller sets the signer's file and program.
+ * Builds a complete inventory from the shared values and one controller's own settings (`ownValues`). `otherValues`
+ * fills the gaps for new nodes, secrets and releases. The caller sets the signer's file and program.
  */
 export function forController(shared: Values, ownValues: Values, otherValues: Values, signer: Values = {}): Values {
   const [whole, own, other] = [typed(shared), typed(ownValues), typed(otherValues)]

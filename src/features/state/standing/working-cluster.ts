@@ -25,7 +25,7 @@ export interface Standing {
   conduct: Conduct
 }
 
-/** By `cluster.state`, which all copies of a cluster share. */
+/** The cluster of each local inventory file. The key is `cluster.state`, because all copies of a cluster share it. */
 const files = new WeakMap<object, Cluster>()
 
 /** Compares with the state that was fetched last. This needs no host and no passphrase. */
@@ -41,7 +41,10 @@ export async function standingOf(written: Cluster, command: string | undefined):
   return { written, cluster, outdated, conduct: applied === undefined ? 'own' : conduct }
 }
 
-/** The same after a fetch. If that has brought other values, the session may have the wrong hosts, and begins again. */
+/**
+ * Like `standingOf`, after a fetch. Throws `Reopen` if the values have changed, as the session may have the wrong
+ * hosts.
+ */
 export async function standingAfterFetch(cluster: Cluster, command: string): Promise<Standing> {
   const standing = await standingOf((cluster.state && files.get(cluster.state)) ?? cluster, command)
   if (isDeepStrictEqual(standing.cluster.state?.declared, cluster.state?.declared)) return standing
@@ -71,7 +74,7 @@ async function appliedCluster(written: Cluster, outdated: Outdated, local: Local
   return examined.cluster
 }
 
-/** An inventory can name the next signer long before a rotation leads to it. */
+/** Whether `pki/` still uses the local inventory's signer. The applied inventory may name the next one long before. */
 async function isStillSigning(written: Cluster): Promise<boolean> {
   const store = await withItsState(written)
     .state.openPki()

@@ -183,7 +183,7 @@ export class Replica {
   /** Makes the state the base, with these local files. With `keepsOld`, returns the previous directory's new path. */
   async install(state: Opened, files: Files, keepsOld: boolean): Promise<string | undefined> {
     const { local } = this.#options
-    // Local revisions that are kept are not part of the fetch, and must survive a crash in it.
+    // Files marked with `busy: 'fetch'` are dropped after a crash, so set it only if they include no local revisions.
     if (newestRevision(files.keys()) === newestRevision(state.files.keys())) await local.update({ busy: 'fetch' })
     const aside = await local.install(files, { keepsOld })
     await local.setBase(state, { busy: undefined })

@@ -55,7 +55,7 @@ export async function survey(
   const unreadable = new Map<string | undefined, 'locked' | 'damaged'>()
   const isKnown = (id: string | undefined): boolean =>
     id === undefined || [...known, ...opened].some((state) => includes(state, id))
-  // The most frequent state is usually the newest, and its history explains the others.
+  // Download the most common state first. It is usually the newest, and its ancestors then need no download.
   const groups = [...Map.groupBy(held.keys(), (host) => held.get(host)).values()]
   for (const host of groups.toSorted((one, other) => other.length - one.length).flat()) {
     if (isKnown(held.get(host)) || unreadable.has(held.get(host))) continue

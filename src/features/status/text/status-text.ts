@@ -82,7 +82,7 @@ function troubles(status: ClusterStatus, colors: Colors): string[] {
   return status.quorum.survives < 0 ? [...guide, ...found] : [...found, ...guide]
 }
 
-/** The advice for each host assumes that it comes back. */
+/** Points to the guide for permanently lost hosts, because the advice for each host assumes that it will return. */
 function lostHostLines({ quorum, members }: ClusterStatus, colors: Colors): string[] {
   const has = (wanted: MemberStatus['health']): boolean => members.some(({ health }) => health === wanted)
   const hasQuorum = quorum.survives >= 0
@@ -137,7 +137,7 @@ function operationLines({ operation }: ClusterStatus, colors: Colors): string[] 
 
 function driftLines({ drift, deployed, operation }: ClusterStatus, colors: Colors): string[] {
   const { refused } = drift
-  // Then the operation forms the cluster, and `up` refuses.
+  // Show no drift while an unfinished operation is forming the cluster, because `up` would refuse to run.
   const changes = !deployed && operation !== null ? [] : drift.changes
   const hosts = countText(new Set(changes.map(({ host }) => host)).size, 'host')
   const more = deployed ? '' : ', because nothing is deployed yet'
