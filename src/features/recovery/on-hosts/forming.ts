@@ -1,5 +1,4 @@
 import { timeForSize } from '#base/time-for-size.ts'
-import { featureFiles } from '#deployed/feature-files.ts'
 import type { EtcdStage, EtcdStep } from '#desired/state.ts'
 import type { NodeName } from '#inventory/model.ts'
 import type { ObservedState } from '#observe/state.ts'
@@ -27,13 +26,13 @@ export async function runAmong(
   stages: readonly EtcdStage[],
   change: Running = {},
 ): Promise<ObservedState> {
-  const isNeeded = ({ name }: EtcdStep): boolean => !featureFiles().some(({ step }) => step === name)
+  const isNeeded = ({ inputs }: EtcdStep): boolean => inputs?.files === undefined
   const needed = stages.map((stage) => ({ ...stage, steps: stage.steps.filter(isNeeded) }))
   const running: Running = { ...forming.running, may: 'change', isCertain: true, ...change }
   return (await runStages(among(forming, names), needed, forming.options, running)).observed
 }
 
-/** The session with only these nodes. Each member reads its whole database when it starts. */
+/** The session with only these nodes. Their starts get more time, because a member reads its whole database. */
 export function among({ session, source }: Forming, names: readonly NodeName[]): Session {
   const nodes = session.cluster.nodes
     .filter(({ name }) => names.includes(name))
