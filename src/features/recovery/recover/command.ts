@@ -2,7 +2,8 @@ import type { ExitCode } from '#base/errors.ts'
 import { recoverName } from '../operation-names.ts'
 import { remainderForRecover } from '../restore/old-cluster.ts'
 import { runRestoration, type RestorationOptions } from '../restore/run.ts'
-import { planRecovery } from './plan.ts'
+import { isAfterLostRestore } from './after-lost-restore.ts'
+import { newestData } from './newest-data.ts'
 
 export interface RecoverOptions extends RestorationOptions {
   from?: string
@@ -22,6 +23,8 @@ export function recover(options: RecoverOptions): Promise<ExitCode> {
     name: recoverName,
     source: options.from,
     suspend: remainderForRecover,
-    plan: (session, found, leave) => planRecovery(session, options, found, leave),
+    replaces: true,
+    startsOver: (session, found, store) => isAfterLostRestore(session, options, found, store),
+    choose: (now) => newestData(now, options),
   })
 }

@@ -28,8 +28,7 @@ import { restorationOf, startOver, type DataFile } from './recorded.ts'
 import type { Leave } from './run.ts'
 import { endAbandoned } from './start-over.ts'
 
-interface Extras {
-  leave: Leave
+export interface FormOptions {
   /** The source, if the command has read it already. */
   snapshot?: SnapshotToRestore | undefined
   /** Further reasons not to end the old cluster. */
@@ -44,7 +43,8 @@ export async function formCluster(
   session: Session,
   options: ChangeOptions,
   about: RunAbout,
-  { snapshot, moreProblems, leave }: Extras,
+  { snapshot, moreProblems }: FormOptions,
+  leave: Leave,
 ): Promise<Outcome<ObservedState>> {
   const { intent } = about
   const recorded = restorationOf(intent.operation)
@@ -85,7 +85,7 @@ export async function formCluster(
 async function endEarlier(
   session: Session,
   record: OperationRecord,
-  moreProblems: Extras['moreProblems'],
+  moreProblems: FormOptions['moreProblems'],
 ): Promise<void> {
   const recorded = restorationOf(record)
   const { clusterId, gone, onHost } = recorded

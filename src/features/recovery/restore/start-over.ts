@@ -32,7 +32,7 @@ import { stopMembers } from './stop-members.ts'
  */
 export async function rescueWrites(now: Situation): Promise<Pick<Restoration, 'rescued' | 'raise'>> {
   const { session: whole, observed, hasEnded, earlier } = now
-  // Members that join one by one do without a host that dies.
+  // A cluster that is formed through one member does not start over: it removes the member of a dead host.
   if (earlier?.onHost !== undefined) return {}
   const { cluster } = whole
   const served = reachedHosts(observed)
@@ -67,7 +67,7 @@ export async function endAbandoned(session: Session, gone: readonly RecordedMemb
   if (attempt === undefined) return
   const { clusterId, token, peerUrls } = attempt
   const members = gone.filter((member) => peerUrls.includes(peerUrl(cluster, member)))
-  // First, as the hosts no longer show the attempt afterwards.
+  // The attempt is recorded first, because the hosts no longer show it once its members have ended.
   await (await session.state.openPki())?.records.abandon({ clusterId, token, members }, new Date())
   await endMembers(session, clusterId, { isRestoring: true })
 }

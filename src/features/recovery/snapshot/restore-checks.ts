@@ -6,11 +6,63 @@ import type { Cluster } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasMemberData } from '#observe/data/member-data.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { firstProblems } from '#preflight/first-problems.ts'
 import { checkHostIsFree } from '#preflight/foreign-host.ts'
+import { mayBeLost } from '#preflight/lost-host.ts'
+import { unreachableProblems } from '#preflight/unreachable.ts'
+import type { Session } from '#session/session.ts'
+import type { Planning } from '../plan.ts'
+import { checkGone } from '../restore/gone.ts'
+import { checkOldMembers } from '../restore/old-cluster.ts'
+import { checkSameCa } from '../restore/older-pki.ts'
 import { startOver } from '../restore/recorded.ts'
+import { checkSameMembers, type Situation } from '../restore/situation.ts'
+
+/** Reasons not to use these hosts, whatever the snapshot is. `same` and `replacing` are commands to suggest. */
+export async function checkHosts(
+  now: Planning,
+  named: readonly string[],
+  { same, replacing }: { same: string; replacing: string },
+): Promise<Problem[]> {
+  const { whole, session, observed, store, clusterId, present, settled, hasEnded } = now
+  const { cluster } = session
+  const all = now.found.observed
+  const isNew = settled === undefined
+  const problems = await firstProblems([
+    () => (isNew && clusterId === undefined ? checkHostsAreFree(cluster, observed) : []),
+    () => (isNew && clusterId === undefined ? checkNoCluster(cluster, observed, present !== undefined, replacing) : []),
+    () => (settled !== undefined && hasEnded ? checkSameMembers(whole, settled, startOver('FILE')) : []),
+    () => (clusterId === undefined || cluster.nodes.length === 0 ? checkReached(whole, all, now, named, same) : []),
+    () => (isNew && clusterId !== undefined ? checkOldMembers(cluster, observed, clusterId) : []),
+    () => checkGone(whole, all, now, named),
+  ])
+  return problems.length === 0 && isNew && clusterId !== undefined ? checkSameCa(cluster, observed, store) : problems
+}
+
+/**
+ * Leaves out an unreachable host only if `--gone` names it. Without an old cluster, the cause is more often a wrong
+ * address than a dead member.
+ */
+function checkReached(
+  { cluster }: Session,
+  all: ObservedState,
+  { session, missing }: Situation,
+  named: readonly string[],
+  command: string,
+): Problem[] {
+  const hasOthers = session.cluster.nodes.length > 0
+  return missing
+    .filter(({ name }) => !(hasOthers && named.includes(name)))
+    .flatMap((node) => {
+      const way = hasOthers
+        ? `if this host is dead or switched off, restore without it: ${command}`
+        : 'if all hosts are lost, enter new ones in the inventory'
+      return unreachableProblems(node, all, { forming: true, also: mayBeLost(cluster, node.name, all) ? [way] : [] })
+    })
+}
 
 /** Finds hosts with an etcd not managed by etcd-deploy. The next check suggests `down`, which would not remove it. */
-export function checkHostsAreFree(cluster: Cluster, observed: ObservedState): Problem[] {
+function checkHostsAreFree(cluster: Cluster, observed: ObservedState): Problem[] {
   return cluster.nodes.flatMap((node) => checkHostIsFree(cluster, node, observed))
 }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { warnOfCount } from '#features/recovery/restore/plan.ts'
+import { warnOfCount } from '#features/recovery/restore/report.ts'
 import { revisionsText } from '#features/recovery/restore/revision.ts'
 import { lossText } from '#features/recovery/snapshot/loss.ts'
 import { cluster, reading } from '../../../observe/samples.ts'

@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import { refusedError, usageError, type DeployError } from '#base/errors.ts'
 import { manual } from '#base/manual.ts'
 import { suggest, words, type Suggestion } from '#base/suggest.ts'
+import type { OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import { copiesIn } from '#features/past/api.ts'
@@ -13,54 +14,58 @@ import { firstProblems } from '#preflight/first-problems.ts'
 import { abortLine } from '#preflight/unfinished.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import { forgetStopped, reportGone } from '#session/forget-ended.ts'
-import type { Plan } from '#session/operation/run.ts'
-import type { Session } from '#session/session.ts'
 import { recoverName } from '../operation-names.ts'
+import { goneOption, recordOf, type Choice, type Planning, type TakeData } from '../plan.ts'
 import { checkRestore } from '../restore/checks.ts'
-import { formCluster } from '../restore/form.ts'
 import { checkGone, checkSilent, confirmGone, namedGone } from '../restore/gone.ts'
 import { namesOf } from '../restore/members.ts'
 import { checkOldMembers, warnOfReplaced } from '../restore/old-cluster.ts'
-import { checkSameCa, presentClusterId, updateOlderPki } from '../restore/older-pki.ts'
-import {
-  finishOnController,
-  goneOption,
-  isRaised,
-  recordOf,
-  refuseLiveRun,
-  reportNewCluster,
-  warnOfCount,
-  withoutGoneNodes,
-} from '../restore/plan.ts'
+import { checkSameCa, updateOlderPki } from '../restore/older-pki.ts'
 import { restorationOf, type Restoration } from '../restore/recorded.ts'
+import { finishOnController, isRaised, reportNewCluster, warnOfCount } from '../restore/report.ts'
 import { raiseFor, revisionsText } from '../restore/revision.ts'
-import type { Leave, BeforeRestore } from '../restore/run.ts'
-import { situationOf, type Situation } from '../restore/situation.ts'
-import { rescueWrites } from '../restore/start-over.ts'
+import type { Situation } from '../restore/situation.ts'
 import { announceUsers } from '../users/announce.ts'
-import { lostRestore } from './after-lost-restore.ts'
 import { checkHostsAreLeft, checkNoLeader, checkQuorumIsLost, checkSameRecovery, checkStillStopped } from './checks.ts'
 import { noChoice, sourceText } from './choose.ts'
 import type { RecoverOptions } from './command.ts'
 import { expectedData, placeOf } from './expected-data.ts'
-import { findSources } from './sources.ts'
+import { findSources, type FoundSource, type Search } from './sources.ts'
 import { takeNewest } from './take-newest.ts'
 
-export async function planRecovery(
-  whole: Session,
-  options: RecoverOptions,
-  read: BeforeRestore,
-  leave: Leave,
-): Promise<Plan> {
-  await refuseLiveRun(whole)
-  const store = await whole.state.openPki()
-  const lost = await lostRestore(whole, options, read, store)
-  const found = lost === undefined ? read : { ...read, own: undefined }
-  const now = situationOf(whole, found, store, presentClusterId(whole.cluster, found.observed, store))
-  const { session, observed, clusterId, survivors, earlier, settled, hasEnded } = now
-  if (store === undefined || clusterId === undefined) throw nothingToRecover(whole, options, now)
-  const { cluster, emit } = session
+interface Recovery extends Planning, Pick<Choice, 'record' | 'named'> {
+  search: Search
+}
+
+/** The choice of `recover`. Which data is the newest is known only after the survivors have stopped. */
+export async function newestData(now: Planning, options: RecoverOptions): Promise<Choice> {
+  const { session, observed, store, clusterId } = now
+  if (store === undefined || clusterId === undefined) throw nothingToRecover(now, options)
   warnOfCount(session, now.gone)
+  const { args, finish, wanted } = requestOf(now, options)
+  const record = await recordOf(now, { name: recoverName, finish, args })
+  const attempts = attemptsBefore(now, record)
+  // The hosts that an ended attempt has given up may still be on the command line.
+  const givenUp = namesOf(attempts.flatMap(({ gone }) => gone)).filter((name) => !namesOf(now.gone).includes(name))
+  const named = namedGone(options).filter((name) => !givenUp.includes(name))
+  const recovery = { ...now, record, named, search: { ...wanted, observed, clusterId, attempts } }
+  return {
+    record,
+    named,
+    check: () => check(recovery),
+    confirm: () => confirm(recovery),
+    moreProblems: (later) => checkStillStopped(later, now.survivors),
+    report: (recorded, later) => reportRecovery(now, recorded, later),
+  }
+}
+
+interface Request extends Pick<OperationRecord, 'args' | 'finish'> {
+  wanted: Omit<Search, 'observed' | 'clusterId' | 'attempts'>
+}
+
+/** Completes the options with those of the run that this one resumes. */
+function requestOf(now: Situation, options: RecoverOptions): Request {
+  const { earlier, settled } = now
   const from = options.from ?? earlier?.from
   const ofCopies = options.clusterId ?? (from === earlier?.from ? earlier?.ofCopies : undefined)
   if (settled === undefined && ofCopies !== undefined && (from === undefined || copiesIn(resolve(from)) === undefined))
@@ -75,73 +80,65 @@ export async function planRecovery(
   const skipHashCheck = options.skipHashCheck === true
   const chosenId = ofCopies !== undefined && words`--cluster-id ${ofCopies}`
   const chosen = from !== undefined && words`--from ${from} ${skipHashCheck && '--skip-hash-check'} ${chosenId}`
-  const finish = suggest`${command} ${chosen}`
-  const record = await recordOf(whole, found, now, {
-    name: recoverName,
-    finish,
-    args: { from, ofCopies, withoutJournal, hasOldAuth },
-  })
-  const { replaced } = restorationOf(record)
-  const attempts = [earlier, replaced && restorationOf(replaced)].flatMap((each) => (each?.onHost ? [each] : []))
-  // The hosts that an ended attempt has given up may still be on the command line.
-  const givenUp = namesOf(attempts.flatMap(({ gone }) => gone)).filter((name) => !namesOf(now.gone).includes(name))
-  const named = namedGone(options).filter((name) => !givenUp.includes(name))
   return {
-    record,
-    check: async () => {
-      if (settled !== undefined)
-        return firstProblems([
-          () => checkSameRecovery(whole.cluster, settled, { from, hasEnded, left: cluster.nodes.length }),
-          () => checkGone(whole, found.observed, now, named),
-        ])
-      const problems = await checkBeginning(whole, found.observed, { ...now, clusterId }, named)
-      if (earlier !== undefined && problems.some(({ warning }) => warning !== true))
-        emit({
-          type: 'warning',
-          code: 'operation-unfinished',
-          message: 'recover is unfinished',
-          next: [`to keep the old cluster: ${abortLine(record)}`],
-        })
-      return problems
-    },
-    ask: async () => {
-      if (settled !== undefined) {
-        await confirmGone(now, named, finish)
-        return rescueWrites(now)
-      }
-      const search = {
-        observed,
-        clusterId,
-        from,
-        command,
-        skipHashCheck,
-        attempts,
-        journal: withoutJournal !== true,
-        ofCopies,
-      }
-      const sources = await findSources(session, search)
-      if (!sources.some(({ name, isOfOtherCluster }) => name === from || isOfOtherCluster !== true))
-        throw noChoice('no host has data or a backup of this cluster', sources, command)
-      for (const source of sources) emit({ type: 'note', message: `found ${sourceText(source)}` })
-      const expected = await expectedData(session, observed, sources, from)
-      refuse(session, await checkRestore(session, expected))
-      const users = await announceUsers(now, restorationOf(record), await placeOf(now, expected, from))
-      warnOfReplaced(session, record)
-      warnOfV2Keys(session, observed)
-      await confirmGone(now, named, finish)
-      if (earlier === undefined || found.wasClaimed === true) await confirmRecovery(now, from)
-      await updateOlderPki(now)
-      const taken = await takeNewest(session, sources, search, expected)
-      return { ...taken, ...users, raise: await raiseFor(now, taken.source.revision) }
-    },
-    ...withoutGoneNodes(whole, now),
-    run: (_, about) =>
-      formCluster(session, options, about, { leave, moreProblems: (later) => checkStillStopped(later, survivors) }),
-    report: (_, outcome, { intent }) => reportRecovery(now, restorationOf(intent.operation), outcome.observed),
+    args: { from, ofCopies, withoutJournal, hasOldAuth },
+    finish: suggest`${command} ${chosen}`,
+    wanted: { from, ofCopies, command, skipHashCheck, journal: withoutJournal !== true },
   }
 }
 
-function nothingToRecover({ cluster }: Session, options: RecoverOptions, { store, survivors }: Situation): DeployError {
+/** The unfinished restores through one member that this run resumes or replaces. */
+function attemptsBefore({ earlier }: Situation, record: OperationRecord): Restoration[] {
+  const { replaced } = restorationOf(record)
+  return [earlier, replaced && restorationOf(replaced)].flatMap((each) => (each?.onHost ? [each] : []))
+}
+
+async function check(now: Recovery): Promise<Problem[]> {
+  const { whole, session, settled, hasEnded, search } = now
+  const left = session.cluster.nodes.length
+  if (settled !== undefined)
+    return firstProblems([
+      () => checkSameRecovery(whole.cluster, settled, { from: search.from, hasEnded, left }),
+      () => checkGone(whole, now.found.observed, now, now.named),
+    ])
+  const problems = await checkBeginning(now)
+  if (now.earlier !== undefined && problems.some(({ warning }) => warning !== true))
+    session.emit({
+      type: 'warning',
+      code: 'operation-unfinished',
+      message: 'recover is unfinished',
+      next: [`to keep the old cluster: ${abortLine(now.record)}`],
+    })
+  return problems
+}
+
+async function confirm(now: Recovery): Promise<TakeData> {
+  const { session, observed, record, search } = now
+  const { from } = search
+  const sources = await listSources(now)
+  const expected = await expectedData(session, observed, sources, from)
+  refuse(session, await checkRestore(session, expected))
+  const users = await announceUsers(now, restorationOf(record), await placeOf(now, expected, from))
+  warnOfReplaced(session, record)
+  warnOfV2Keys(session, observed)
+  await confirmGone(now, now.named, record.finish)
+  if (now.earlier === undefined || now.found.wasClaimed === true) await confirmRecovery(now, from)
+  return async () => {
+    await updateOlderPki(now)
+    const taken = await takeNewest(session, sources, search, expected)
+    return { ...taken, ...users, raise: await raiseFor(now, taken.source.revision) }
+  }
+}
+
+async function listSources({ session, search }: Recovery): Promise<FoundSource[]> {
+  const sources = await findSources(session, search)
+  if (!sources.some(({ name, isOfOtherCluster }) => name === search.from || isOfOtherCluster !== true))
+    throw noChoice('no host has data or a backup of this cluster', sources, search.command)
+  for (const source of sources) session.emit({ type: 'note', message: `found ${sourceText(source)}` })
+  return sources
+}
+
+function nothingToRecover({ session: { cluster }, store, survivors }: Situation, options: RecoverOptions): DeployError {
   const source =
     options.from === undefined || survivors.includes(options.from)
       ? undefined
@@ -161,19 +158,15 @@ function nothingToRecover({ cluster }: Session, options: RecoverOptions, { store
 }
 
 /** Finds the reasons not to give up the old cluster. */
-async function checkBeginning(
-  whole: Session,
-  all: ObservedState,
-  now: Situation & { clusterId: string },
-  named: readonly string[],
-): Promise<Problem[]> {
-  const { session, observed, store, clusterId, gone, total } = now
+async function checkBeginning(now: Recovery): Promise<Problem[]> {
+  const { whole, session, observed, store, gone, total, named, search } = now
+  const all = now.found.observed
   const { cluster } = session
   const problems = await firstProblems([
     () => checkNoLeader(whole.cluster, all),
     () => checkSilent(whole.cluster, all),
     () => checkHostsAreLeft(cluster, gone),
-    () => checkOldMembers(cluster, observed, clusterId),
+    () => checkOldMembers(cluster, observed, search.clusterId),
     () => checkDeletedData(cluster, observed),
     () => checkQuorumIsLost(cluster, total, observed),
     () => checkGone(whole, all, now, named),

@@ -1,0 +1,63 @@
+import { suggest } from '#base/suggest.ts'
+import type { Problem } from '#engine/problem.ts'
+import { backUpAfterRestore, type RestoredBy } from '#features/backups/api.ts'
+import { countWarnings } from '#inventory/rules/all.ts'
+import { highestRevision } from '#observe/data/highest-revision.ts'
+import type { ObservedState } from '#observe/state.ts'
+import { forgetStopped } from '#session/forget-ended.ts'
+import { reportEndpoints } from '#session/print-cluster.ts'
+import type { Session } from '#session/session.ts'
+import { keepCopy } from '../on-hosts/keep-copy.ts'
+import type { Restoration } from './recorded.ts'
+import type { Situation } from './situation.ts'
+
+/** Warns about the size of the new cluster. If dead hosts leave fewer than three members, `reportNewCluster` does. */
+export function warnOfCount({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>, gone: Situation['gone']): void {
+  const count = cluster.nodes.length
+  if (gone.length === 0 || count >= 3) for (const message of countWarnings(count)) emit({ type: 'warning', message })
+}
+
+/** Prints what clients and the operator must know about every restored cluster. */
+export function reportNewCluster({ cluster, emit }: Session, { gone, rescued, hasNewCa }: Restoration): void {
+  reportEndpoints(emit, cluster)
+  if (rescued !== undefined)
+    emit({
+      type: 'note',
+      message: `the cluster was formed again without its dead hosts, with the writes that ${rescued.label} has received since the restore`,
+    })
+  if (hasNewCa === true && cluster.tls.mode !== 'off')
+    emit({
+      type: 'warning',
+      message: `${cluster.pki.dir} did not exist, so the cluster has a new CA: all clients need it, and new certificates`,
+      next: [`for each client: ${suggest`certs issue NAME`}`],
+    })
+  if (gone.length > 0 && cluster.nodes.length < 3)
+    emit({
+      type: 'note',
+      message: `this cluster survives no failure: enter more hosts in the inventory, then run ${suggest`member add NODES`}`,
+    })
+}
+
+/**
+ * Saves the first backup, fetches the promised copy, and reports on the gone hosts. Connecting to them costs seconds,
+ * so it is tried again only while a copy is downloaded.
+ */
+export async function finishOnController(
+  { session, missing }: Pick<Situation, 'session' | 'missing'>,
+  { copy }: Restoration,
+  by: RestoredBy = { request: 'other' },
+): Promise<{ saved: string | undefined; ofGone: Problem[] }> {
+  await backUpAfterRestore(session, by)
+  const looking = forgetStopped(session, copy === undefined ? missing : undefined).catch((error: unknown) => {
+    if (!session.signal.aborted) throw error
+    return []
+  })
+  if (copy === undefined) return { saved: undefined, ofGone: await looking }
+  const [isSaved, ofGone] = await Promise.all([keepCopy(session, copy), looking])
+  return { saved: isSaved ? copy.to : undefined, ofGone }
+}
+
+/** Whether the restore has raised the revision, which older releases cannot. Writes alone make no such difference. */
+export function isRaised(revision: number, observed: ObservedState): boolean {
+  return highestRevision(observed) > revision + 100_000_000
+}
