@@ -71,7 +71,7 @@ export const removeFiles: HostsStep = {
       const at = layoutOf(cluster)
       return {
         what: keepsBinaries ? 'remove service and settings' : 'remove service, binaries and settings',
-        why: `the host still has ${left.join(', ')}`,
+        why: `files of the removed cluster: ${left.join(', ')}`,
         script: {
           text: removeAll,
           args: [
