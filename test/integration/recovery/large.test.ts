@@ -41,7 +41,7 @@ test('a large backup and a large survivor stay on the hosts, and a large file is
   await untilLeaderless('node1')
   traffic = await countSshTraffic(['node1'])
   expect(notesOf(await site.run(recover, { killAfter: serves }))).toMatch(
-    /source: node1: revision \d{10}\n[^]*the cluster serves/,
+    /found node1: revision \d{10}, 37 keys\n[^]*source: node1: revision \d{10}\n[^]*the cluster serves/,
   )
   expect(await traffic()).toBeLessThan(5e6)
   const recovered = await expectEnd(site.run(recover), 0, /survives no failure/)

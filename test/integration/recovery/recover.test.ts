@@ -42,7 +42,7 @@ test('one survivor forms a new cluster, and the dead hosts are stopped when they
     site,
     ['recover', '--yes'],
     3,
-    /found node1: revision 2[^]*broken network[^]*recover --gone node2,node3/,
+    /found node1: revision 2, 1 key[^]*broken network[^]*recover --gone node2,node3/,
   )
   await expectEnd(
     site,

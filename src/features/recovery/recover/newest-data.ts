@@ -31,6 +31,7 @@ import { noChoice, sourceText } from './choose.ts'
 import type { RecoverOptions } from './command.ts'
 import { expectedData, placeOf } from './expected-data.ts'
 import { findSources, type FoundSource, type Search } from './sources.ts'
+import { countKeys } from './survivors.ts'
 import { takeNewest } from './take-newest.ts'
 
 interface Recovery extends Planning, Pick<Choice, 'record' | 'named'> {
@@ -131,10 +132,14 @@ async function confirm(now: Recovery): Promise<TakeData> {
 }
 
 async function listSources({ session, search }: Recovery): Promise<FoundSource[]> {
-  const sources = await findSources(session, search)
+  const [sources, counts] = await Promise.all([findSources(session, search), countKeys(session, search.observed)])
   if (!sources.some(({ name, isOfOtherCluster }) => name === search.from || isOfOtherCluster !== true))
     throw noChoice('no host has data or a backup of this cluster', sources, search.command)
-  for (const source of sources) session.emit({ type: 'note', message: `found ${sourceText(source)}` })
+  for (const source of sources) {
+    const isRunning = source.kind === 'survivor' && source.data === undefined
+    const keys = (isRunning ? counts.get(source.name) : source.keys) ?? null
+    session.emit({ type: 'note', message: `found ${sourceText({ ...source, keys })}` })
+  }
   return sources
 }
 

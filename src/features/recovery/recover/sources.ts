@@ -185,7 +185,8 @@ function nameWithJournal({ name }: BackupJson): string {
 function sourceAt(point: Point, name: string): FoundSource {
   const { backup, replay } = point
   const label = `backup ${backup.name}${replay === undefined ? '' : ' with the journal'}`
-  return { kind: 'file', name, label, revision: replay?.revision ?? backup.revision, point }
+  const keys = replay === undefined ? backup.keys : null
+  return { kind: 'file', name, label, revision: replay?.revision ?? backup.revision, keys, point }
 }
 
 /** Keeps a copy of a file that is packed or has no checksum, which a resumed run needs. */

@@ -17,6 +17,7 @@ import { hostChange } from '#steps/host-change.ts'
 import { databaseOf } from '../restore/copy-database.ts'
 import { survivorsOf } from '../restore/members.ts'
 import { changeHosts, stopMembers, throwAll } from '../restore/stop-members.ts'
+import { unlessFailing } from '../users/read.ts'
 import { checkNoLeader } from './checks.ts'
 
 /**
@@ -70,6 +71,23 @@ async function stillLeaderless(session: Session, before: ObservedState): Promise
   )
 }
 
+/**
+ * Asks the running survivors how many keys they have. The numbers are only for the user: the choice compares the
+ * databases after the stop. A member that needs a password cannot answer without quorum.
+ */
+export async function countKeys(session: Session, observed: ObservedState): Promise<Map<NodeName, number>> {
+  const { cluster, connections, signal } = session
+  const options = { what: 'count the keys', signal, timeoutMs: 15_000 }
+  const counts = cluster.nodes
+    .filter(({ name }) => reached(observed, name)?.etcd?.status !== undefined)
+    .map(async (node): Promise<[NodeName, number][]> => {
+      const script = { text: count, args: memberAccess(cluster, node) }
+      const answer = await unlessFailing(session, runScript(hostOf(connections, node.name), script, options))
+      return answer !== undefined && /^\d{1,15}\n?$/.test(answer.stdout) ? [[node.name, Number(answer.stdout)]] : []
+    })
+  return new Map((await Promise.all(counts)).flat())
+}
+
 function startOnce(cluster: Cluster, node: Node, onCannotRun: () => void): EtcdChange {
   const what = 'let the member apply its log'
   const patienceS = Math.ceil(node.timeouts.startMs / 1000)
@@ -94,4 +112,5 @@ function startOnce(cluster: Cluster, node: Node, onCannotRun: () => void): EtcdC
 const quietS = 3
 const exitCannotRun = 7
 const askStatus = shellFile(import.meta.url, './ask-status.sh')
+const count = shellFile(import.meta.url, './count-keys.sh')
 const applyLog = shellFile(import.meta.url, './apply-log.sh')
