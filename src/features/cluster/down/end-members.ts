@@ -17,7 +17,7 @@ export async function endMembers(
   session: Session,
   clusterId: string,
   { moreProblems = () => [], isRestoring = false }: Ending = {},
-): Promise<void> {
+): Promise<ObservedState> {
   const { default: playbook } = await import('../../../../playbooks/down.ts')
   const stages = playbook({ purge: false }).stages.map((stage) => ({ ...stage, name: 'the old cluster is removed' }))
   const provider = downProvider(session.cluster, {
@@ -30,6 +30,7 @@ export async function endMembers(
   const { observed } = await applyStages(session, { stages, provider: { ...provider, certainToChange: true }, check })
   for (const { hosts, folders } of setAsideAt(session.cluster, observed))
     session.emit({ type: 'note', message: `${hosts.join(', ')}: the old data is kept in ${folders.join(' and ')}` })
+  return observed
 }
 
 function ifLost(name: string): string[] {

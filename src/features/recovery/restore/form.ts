@@ -54,26 +54,29 @@ export async function formCluster(
     if (!session.signal.aborted) await warnOfUnfinished(session)
     throw error
   }
-  await endEarlier(session, intent.operation, moreProblems).catch(unfinished)
+  const ended = await endEarlier(session, intent.operation, moreProblems).catch(unfinished)
   const users = data && (await usersForAll(session, recorded, data).catch(unfinished))
   const restores = data && { ...data, patch: users?.patch }
 
   const running = { ...about, getBinaries: binariesForRestore, intent: { ...intent, stays: true } } as const
-  const restored = onHost ? await formThroughFirst({ session, options, running, source: onHost }) : users?.restored
+  const restored = onHost
+    ? await formThroughFirst({ session, options, running, source: onHost }, ended)
+    : users?.restored
   const { default: playbook } = await import('../../../../playbooks/up.ts')
   const outcome = await runStages(session, playbook.stages, options, {
     ...running,
     may: 'form',
+    isCertain: true,
     ...(restores && { restores }),
   })
   await (await session.state.openPki())?.records.rememberEtcdRevision(highestRevision(outcome.observed))
 
   leave(await userProblems(session, recorded, restored, outcome.observed))
   const rejection = await withLocks(session, async (locked) => {
-    // A first member has cleared the old alarms already.
+    // In a restore through one member, `startFirst` has cleared the old alarms already.
     const error = await proveWrites(locked, outcome.observed, restores === undefined ? 0 : restores.alarms)
     if (onHost !== undefined) await removeUploads(locked)
-    // Also after a rejected write, as the record would block its repair.
+    // The record ends even if the write was rejected, because it would block the commands that repair the cluster.
     if (intent.stays !== true) await endIntent(intent, contextOf(locked))
     return error
   })
@@ -82,20 +85,24 @@ export async function formCluster(
   return outcome
 }
 
+/** Returns the state of the hosts if this call has ended the old cluster. */
 async function endEarlier(
   session: Session,
   record: OperationRecord,
   moreProblems: FormOptions['moreProblems'],
-): Promise<void> {
+): Promise<ObservedState | undefined> {
   const recorded = restorationOf(record)
   const { clusterId, gone, onHost } = recorded
   const store = await session.state.openPki()
   if (clusterId !== undefined && store?.records.formed?.clusterId === clusterId) {
-    // The job of its host may have removed an old backup during the questions.
+    // The backup job may have deleted the chosen backup while the user was asked.
     if (onHost !== undefined) await findSource(session, onHost, recorded)
-    await endMembers(session, clusterId, { moreProblems, isRestoring: true })
+    const observed = await endMembers(session, clusterId, { moreProblems, isRestoring: true })
     await store.records.close(new Date(), gone)
-  } else if (gone.length > 0 && onHost === undefined) await endAbandoned(session, gone)
+    return observed
+  }
+  if (gone.length > 0 && onHost === undefined) await endAbandoned(session, gone)
+  return undefined
 }
 
 /** The snapshot that the controller sends to every member. */
