@@ -20,7 +20,10 @@ import {
 // `recover` and `snapshot restore` form a large cluster through one member: `restoreFirstMember`, `startFirstMember`,
 // member-add.ts for each further node, and then up.ts. A small one needs only up.ts. See docs/recovery-states.md.
 
-/** No client is served yet, so the data can still be replaced. */
+/**
+ * No client is served yet, so the data can still be replaced. The data has a stage of its own, because `configuration`
+ * would enable the unit as soon as the data exists.
+ */
 export const restoreFirstMember = definePlaybook({
   name: 'recover',
   stages: [

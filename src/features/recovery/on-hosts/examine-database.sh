@@ -6,7 +6,7 @@ tool=$2; [ ! -x "$3" ] || tool=$3
 exec 4<"$1"
 flock -s -w 10 4 || { echo "a process still uses $1" >&2; exit 1; }
 code=0
-# The descriptor 5 leads the progress past the answer.
+# The progress goes to descriptor 5, so that it is not captured with the answer.
 exec 5>&1
 answer=$(
   ETCDCTL_API=3 "$tool" snapshot status "$1" -w json 2>&1 & reader=$!

@@ -43,7 +43,7 @@ export interface JoinOrder {
   waiting: NodeName[]
 }
 
-/** etcd accepts one learner at a time, so the one that it has comes first. */
+/** etcd accepts one learner at a time, so the learner of an interrupted run must join first. */
 export function joinOrder(cluster: Cluster, observed: ObservedState): JoinOrder {
   const { voter, learner, absent } = Object.groupBy(
     cluster.nodes.map(({ name }) => name),

@@ -42,7 +42,7 @@ export function readOnHost<T>(
   })
 }
 
-/** The reader of databases cannot wait, so it starts again after each part that it lacks was fetched. */
+/** `reader` is synchronous. Whenever it needs bytes that are missing, they are fetched and it starts again. */
 export async function readInParts<T>(
   reader: PageReader<T>,
   sizeBytes: number,

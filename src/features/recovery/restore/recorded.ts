@@ -21,7 +21,7 @@ export type Restoration = {
   source?: Pick<DataFile, 'label' | 'revision'> & Partial<DataFile>
   /** Where that data lies, if only the member of this host is restored, and the others join it. */
   onHost?: HostFile | undefined
-  /** Fetched in the end, if nothing has passed the controller before. */
+  /** A file that stays on its host during the outage, and is downloaded once the cluster is complete. */
   copy?: Copy | undefined
   /** The data of a new cluster that had served before it lost a host. It takes the place of `source`. */
   rescued?: DataFile

@@ -32,7 +32,7 @@ export function raiseAbove(
   return all.reduce((a, b) => Math.max(a, b)) - revision + leastRaise
 }
 
-/** Tells the revision of the source from that of the new cluster, which is far higher. */
+/** Names both the revision of the source and that of the new cluster, which is far higher. */
 export function revisionsText(saved: number | undefined, observed: ObservedState): string {
   if (saved === undefined) return ''
   const now = highestRevision(observed)
