@@ -3,6 +3,7 @@ import { suggest } from '#base/suggest.ts'
 import { refuse } from '#engine/refuse.ts'
 import { unreachable } from '#session/connect.ts'
 import type { Session } from '#session/session.ts'
+import { countText } from '#ui/units.ts'
 import type { Archive } from './archive.ts'
 import type { BackupJson } from './backups/backup-model.ts'
 import { backupRemarks, newestGood } from './backups/choose-backup.ts'
@@ -95,5 +96,5 @@ function factsOf({ name, time }: BackupJson): string {
 }
 
 function contentsOf({ revision, keys }: BackupJson): string {
-  return `revision ${revision || 'unknown'}, ${keys ?? 'unknown'} keys`
+  return `revision ${revision || 'unknown'}, ${keys === null ? 'unknown keys' : countText(keys, 'key')}`
 }

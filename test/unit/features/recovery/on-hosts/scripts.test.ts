@@ -33,7 +33,7 @@ describe.skipIf(process.platform !== 'linux')('on a host', () => {
     const bytes = sealed(Buffer.alloc(17 * 2 ** 20))
     const verify = async (): Promise<number> => {
       writeFileSync(file, bytes)
-      return (await runHere({ text: script('../../../session/snapshot/verify-checksum'), args: [file] })).code
+      return (await runHere({ text: script('../../../snapshots/verify-checksum'), args: [file] })).code
     }
     expect(await verify()).toBe(0)
     bytes[9000] = 1
