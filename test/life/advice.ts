@@ -68,7 +68,7 @@ export function lineOf<T extends { type: string }>({ events }: Pick<Run, 'events
 /** The user gives up neither the goal, nor data, members or protection. */
 function isWanted(args: readonly string[], goal: readonly string[]): boolean {
   const command = commandOf(args)
-  if (args.some((word) => /^([A-Z][A-Z=,…]+|--abort|--purge|--allow-old-.*)$/.test(word))) return false
+  if (args.some((word) => /^([A-Z][A-Z=,…]+|--abort|--discard|--purge|--allow-old-.*)$/.test(word))) return false
   if (['down', 'stop', 'recover', 'snapshot restore', 'member remove', 'auth disable'].includes(command))
     return command === commandOf(goal).replace('state restore', 'snapshot restore')
   if (command === 'upgrade' && args.length > 1) return goal[0] === 'upgrade'

@@ -75,3 +75,7 @@ test('on a terminal, up updates the file after one question, and continues', asy
 test('the replaced secret of the backups is not installed again', async () => {
   expect(problemsOf(await ben.run(['up', '--yes']))).toMatchObject([{ code: 'password-replaced', exitCode: 3 }])
 })
+
+test('certs request --discard takes the locks only once', async () => {
+  await expectDone(ana.run(['certs request', '--discard']))
+})

@@ -92,6 +92,7 @@ export const certificateMoves: readonly Move[] = [
         writeFileSync(join(answers, name), await mustRun('sh', [...signWith.slice(1, 3), join(requests, name), name]))
       await turn.reach(['certs', 'accept', answers], { isLocal: true, isSilent: true })
       await turn.reach(['up'], { edit: ({ tls }) => Object.assign(tls?.signer ?? {}, { signWith }) })
+      await turn.reach(['certs', 'request', '--discard'], { isSilent: true })
     },
   },
   {

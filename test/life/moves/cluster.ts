@@ -23,7 +23,7 @@ export const clusterMoves: readonly Move[] = [
   { name: 'restart', commands: { restart: 10 }, play: (turn) => turn.reach(['restart']) },
   {
     name: 'stop and start',
-    commands: { stop: 6, start: 6 },
+    commands: { stop: 10, start: 10 },
     isOutage: true,
     async play(turn) {
       await turn.reach(['stop', ...turn.pick([[], ['--on', turn.member]])])
@@ -43,7 +43,7 @@ export const clusterMoves: readonly Move[] = [
   },
   {
     name: 'patch the hosts',
-    commands: { exec: 2, 'exec --rolling': 10 },
+    commands: { exec: 2, 'exec --rolling': 20 },
     async play(turn) {
       await turn.reach(['exec', '--sudo', '--', 'true'], { isSilent: true })
       await turn.reach(['exec', '--rolling', '--sudo', '--on', turn.member, '--', 'true'])
@@ -51,7 +51,7 @@ export const clusterMoves: readonly Move[] = [
   },
   {
     name: 'add a member',
-    commands: { 'member add': 24 },
+    commands: { 'member add': 50 },
     when: (model) => isNotPaused(model) && membersOf(model).length === 3,
     play: (turn) =>
       addMembers(
@@ -67,7 +67,7 @@ export const clusterMoves: readonly Move[] = [
   },
   {
     name: 'replace a member',
-    commands: { 'member replace': 24 },
+    commands: { 'member replace': 50 },
     async play(turn) {
       if (turn.pick([true, false])) await reinstall(turn.world, [turn.member])
       await turn.reach(['member', 'replace', turn.member])

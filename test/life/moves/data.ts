@@ -30,7 +30,7 @@ export const dataMoves: readonly Move[] = [
   },
   {
     name: 'undo a deletion',
-    commands: { 'keys restore': 2 },
+    commands: { 'keys restore': 4 },
     async play(turn) {
       const [{ clients }, prefix] = [turn.world, `/undone/${turn.number}/`]
       const revision = await clients.withKv((kv) => fillKeys(kv, prefix, 200))
@@ -55,7 +55,7 @@ export const dataMoves: readonly Move[] = [
   },
   {
     name: 'restore an old snapshot',
-    commands: { 'snapshot restore': 36 },
+    commands: { 'snapshot restore': 80 },
     when: ({ data }) => data.snapshots.length > 0,
     isOutage: true,
     play(turn) {
@@ -65,7 +65,7 @@ export const dataMoves: readonly Move[] = [
   },
   {
     name: 'restore from the journal',
-    commands: { 'snapshot restore': 36 },
+    commands: { 'snapshot restore': 80 },
     isOutage: true,
     async play(turn) {
       const { revision } = await turn.world.clients.head()
@@ -75,7 +75,7 @@ export const dataMoves: readonly Move[] = [
   },
   {
     name: 'end the cluster and restore it',
-    commands: { down: 16, 'snapshot restore': 30 },
+    commands: { down: 28, 'snapshot restore': 60 },
     when: isNotPaused,
     isOutage: true,
     async play(turn) {
@@ -87,7 +87,7 @@ export const dataMoves: readonly Move[] = [
   },
   {
     name: 'lose most data disks',
-    commands: { recover: 36 },
+    commands: { recover: 80 },
     isOutage: true,
     play: async (turn) => restore(turn, ['recover'], (await loseQuorum(turn)).revision),
   },
@@ -109,7 +109,7 @@ export const dataMoves: readonly Move[] = [
   },
   {
     name: 'lose all hosts and the controller',
-    commands: { 'state restore': 36 },
+    commands: { 'state restore': 66 },
     isOutage: true,
     async play(turn) {
       const { world, model } = turn

@@ -19,7 +19,7 @@ export const teamMoves: readonly Move[] = [
   },
   {
     name: 'turn authentication off',
-    commands: { 'auth disable': 2 },
+    commands: { 'auth disable': 4 },
     when: ({ isAuthOn }) => isAuthOn,
     async play(turn) {
       turn.model.isAuthOn = false

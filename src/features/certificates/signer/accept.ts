@@ -98,7 +98,18 @@ function unrequested({ subject }: Certificate, file: string): DeployError {
 function filesIn(path: string): string[] {
   if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) return [path]
   return readdirSync(path, { withFileTypes: true })
-    .filter((entry) => !entry.isDirectory() && !/^\.|\.csr$|^(thumbs\.db|desktop\.ini)$/i.test(entry.name))
+    .filter((entry) => !entry.isDirectory() && !/^\.|^(thumbs\.db|desktop\.ini)$/i.test(entry.name))
     .map(({ name }) => join(path, name))
+    .filter((file) => !/\.csr$/i.test(file) || hasCertificate(file))
     .toSorted()
+}
+
+/** A CA may return an answer under the name of its request. */
+function hasCertificate(file: string): boolean {
+  try {
+    return readCertificateFile(file).length > 0
+  } catch (error) {
+    if (error instanceof DeployError) return false
+    throw error
+  }
 }

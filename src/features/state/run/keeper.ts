@@ -86,12 +86,15 @@ export class Keeper implements Sharing, LockKeeper {
   }
 
   async changing<T>(work: () => Promise<T>): Promise<T> {
-    await this.prove()
-    return withLocks(this.session, async () => {
+    const workAndStore = async (): Promise<T> => {
       const result = await work()
       await this.#checkpoint(true)
       return result
-    })
+    }
+    // A command with the trait `locked` holds the locks already, and cannot take them twice.
+    if (this.#locked.length > 0) return workAndStore()
+    await this.prove()
+    return withLocks(this.session, workAndStore)
   }
 
   /** Refuses now if no state could be stored later. */

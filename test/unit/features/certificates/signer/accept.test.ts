@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { expect, test } from 'vitest'
@@ -7,7 +7,7 @@ import { signerStatus } from '#features/certificates/signer/status.ts'
 import { loadInventory } from '#inventory/load.ts'
 import { readCertificate } from '#pki/certificate.ts'
 import { loadRequest } from '#pki/signer/pending.ts'
-import { temporaryFile } from '../../../pki/openssl.ts'
+import { temporaryFile, temporaryFolder } from '../../../pki/openssl.ts'
 import { asWindowsSaves } from '../../../pki/signer/as-windows-saves.ts'
 import { companyCa, withExtensions } from '../../../pki/signer/company-ca.ts'
 import { admin, reopened, server, signedStore, signerOf } from '../../../pki/signer/signed-store.ts'
@@ -49,6 +49,16 @@ test('a second pause makes no second request, and the answers are used once, in 
   await (await now()).issue([server, admin])
   expect((await now()).signing.pending).toEqual([])
   expect(await at.certs('accept', both)).toMatchObject({ code: 0, stderr: expect.stringContaining('already in use') })
+})
+
+test('in a directory, skips a request, but not an answer with the name of one', async () => {
+  const { at, ofServer, ofAdmin, now } = await waiting()
+  const folder = temporaryFolder()
+  writeFileSync(join(folder, 'server.csr'), ca.sign(ofServer))
+  copyFileSync(ofAdmin, join(folder, 'admin.csr'))
+  expect(await at.certs('accept', folder)).toMatchObject({ code: 0 })
+  const { signing } = await now()
+  expect(signing.pending.map((each) => signing.answerOf(each) !== undefined)).toEqual([true, false])
 })
 
 test('keeps the good answer beside a wrong one', async () => {
