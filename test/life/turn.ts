@@ -98,6 +98,7 @@ export class Turn {
       }
       if (answer.isDone) pending.pop()
       else if (this.wasHit && !wasHit) {
+        failures = 0
         if (goal.isLocal !== true) this.handOver()
       } else {
         failIfAny([++failures > mostFailures && `no advice leads to ${args.join(' ')}: ${answer.text}`])
