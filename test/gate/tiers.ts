@@ -1,5 +1,6 @@
 import { globSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+
+import { importsIn, type Import } from '../imports/read.ts'
 
 /** `npm test` runs these: each command once, and the promises that only real hosts can show. */
 export const everyRun = [
@@ -41,15 +42,15 @@ export const otherSuites = {
   trixie: [...ofSystemd, 'upgrade/upgrade'].map(pathOf),
 }
 
+const parsed = new Map<string, Import[]>()
+
 /** Follows the imports within test/integration, as a helper may ask for the test. */
 function asksForTier(file: string, visited = new Set<string>()): boolean {
   if (visited.has(file) || !file.startsWith('test/integration/')) return false
   visited.add(file)
-  const imported = [...readFileSync(file, 'utf8').matchAll(/from '(\.[^']+\.ts)'$/gm)]
-  return (
-    file.endsWith('/support/tier.ts') ||
-    imported.some(([, path = '']) => asksForTier(join(dirname(file), path), visited))
-  )
+  const imported = parsed.get(file) ?? importsIn(file, readFileSync(file, 'utf8'))
+  parsed.set(file, imported)
+  return file.endsWith('/support/tier.ts') || imported.some(({ target = '' }) => asksForTier(target, visited))
 }
 
 function allFiles(): string[] {

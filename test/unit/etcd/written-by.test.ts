@@ -15,7 +15,14 @@ import { cluster } from '../observe/samples.ts'
  * The checksum of all text files that etcd-deploy writes, for each revision. If this test fails, add the new checksum at the end, and 1 to
  * the revision in written-by.ts. Never replace a checksum that was pushed.
  */
-const revisions = ['no record', 'f7f8ecc16064e7ce', '5796078017f88010', '4aab3c160e632a6c', '31977609a1123427']
+const revisions = [
+  'no record',
+  'f7f8ecc16064e7ce',
+  '5796078017f88010',
+  '4aab3c160e632a6c',
+  '31977609a1123427',
+  '732e6739c3ef44be',
+]
 
 test('each change of the files on hosts has its own revision', () => {
   const texts = [
