@@ -19,7 +19,8 @@ export function reportStored(emit: Emit, nodes: readonly string[], held: Holding
 export function warnOfObstacle({ emit }: { emit: Emit }, error: DeployError): void {
   const { message, next, ...rest } = warningOf(error)
   const lines = error.answered?.split('\n') ?? []
-  const caution = "until then, your inventory may be outdated, and a colleague's change may look like drift"
+  const caution =
+    "until then, pki/ may lack a revocation, and a colleague's change of the inventory may look like drift"
   emit({
     type: 'warning',
     ...rest,
