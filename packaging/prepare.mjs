@@ -15,7 +15,7 @@ if (isTemporaryClone && existsSync(globalPlace) && realpathSync(globalPlace) ===
   // The first npm runs this script again, which then builds.
 } else if (existsSync('node_modules/.bin/tsc')) npm('run', 'build')
 // `npm ci` ends with this script, and so builds.
-else npm('ci', '--include=dev', '--include=optional', '--no-audit', '--no-fund')
+else npm('ci', '--include=dev', '--include=optional', '--bin-links', '--no-audit', '--no-fund')
 
 /** Runs npm for this clone, whatever the calling npm installs. stdout stays free for the answer of `npm pack`. */
 function npm(...args) {

@@ -90,6 +90,15 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
       },
     },
     'docs/status.md': {},
+    'docs/diagnose.md': {
+      steps: {
+        'etcd-deploy diagnose --since 6h --out recording.json': {
+          untried: 'test/integration/diagnose saves a recording',
+        },
+        'etcd-deploy diagnose --since 02:50 --until 03:30': { untried: 'it depends on the time of day' },
+        'etcd-deploy diagnose --from recording.json --json': { untried: 'test/integration/diagnose reads a recording' },
+      },
+    },
     'docs/check.md': {
       steps: {
         // The disk of the test machine may be too slow for etcd.
