@@ -61,4 +61,11 @@ test('diagnose reads the earlier containers and compressed logs of a Pod, and te
   const { findings, timeline } = JSON.parse(run.stdout) as DiagnosisJson
   expect(findings).toContainEqual(expect.objectContaining({ code: 'member-crashed', hosts: ['node1'], occurrences: 1 }))
   expect(timeline.filter(({ kind }) => kind === 'leader')).toHaveLength(3)
+
+  const startsSince = async (since: string): Promise<number> => {
+    const { code, stdout, stderr } = await site.run('logs', '--since', since)
+    expect(code, stdout + stderr).toBe(0)
+    return stdout.split('starting an etcd server').length - 1
+  }
+  expect([await startsSince('1h30m'), await startsSince('2s')]).toEqual([3, 0])
 })

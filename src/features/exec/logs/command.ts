@@ -27,7 +27,7 @@ export function journalWords(service: string, { follow, since }: Pick<LogsOption
     readLog,
     'logs',
     `${service}.service`,
-    since === undefined ? '100' : '+1',
+    since === undefined ? '' : dateWord(sinceWord(since)),
     follow === true ? '-F' : '',
     '--no-pager',
     '--quiet',
@@ -53,4 +53,15 @@ function sinceWord(since: string): string {
     '--since: the time is empty',
     "examples: --since 10m, --since '2026-11-21 12:00', --since 2026-11-21T12:00:00Z",
   )
+}
+
+const unitSeconds: Record<string, number> = { s: 1, m: 60, min: 60, h: 3600, d: 86_400, w: 604_800 }
+
+/** `date` reads most times like journalctl, but not `-10m`, and its days do not begin at midnight. */
+function dateWord(word: string): string {
+  if (word === 'today' || word === 'yesterday') return `${word} 00:00`
+  if (!/^-([\d.]+(min|[smhdw]))+$/.test(word)) return word
+  const parts = [...word.matchAll(/([\d.]+)([a-z]+)/g)]
+  const seconds = parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (unitSeconds[unit] ?? 0), 0)
+  return `${Math.ceil(seconds)} seconds ago`
 }
