@@ -67,6 +67,8 @@ export async function measureSituation(situation: Situation, bench: Bench): Prom
   } finally {
     await ways.close()
   }
+  // Later work uses three hosts. Members without their peers would keep a processor busy with elections.
+  if (hosts > 3) await labReset(names.slice(3))
   const alike = Map.groupBy(samples, ({ tool, work }) => `${tool} ${work}`)
   return [...alike.values()].flatMap((same) => {
     const last = same.at(-1)

@@ -45,8 +45,8 @@ export function mergeRows(earlier: readonly LargeRow[], later: readonly LargeRow
 }
 
 const targets: Record<RowName, { factor: number; plusSeconds?: number }> = {
-  recover: { factor: 1.5, plusSeconds: 10 },
-  restore: { factor: 1.5 },
+  recover: { factor: 1, plusSeconds: 9 },
+  restore: { factor: 1.6 },
   voters: { factor: 1.3 },
   save: { factor: 1 },
   inspect: { factor: 1.1 },
