@@ -17,8 +17,8 @@ test('a later run replaces only the rows that it has measured', () => {
 })
 
 test.each([
-  ['recover', 25, true],
-  ['recover', 25.1, false],
+  ['recover', 19, true],
+  ['recover', 19.1, false],
   ['voters', 13.1, false],
   ['save', 10, true],
 ] as const)('%s in %d s against 10 s by hand meets its target: %s', (name, seconds, isMet) => {
