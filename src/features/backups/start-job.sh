@@ -15,12 +15,12 @@ done
 # A unit takes no arguments, so the job reads and removes this file.
 [ -z "$4" ] || { mkdir -p -- "$5"; echo "$4" >"$5/restore"; }
 report_readers "$size" "$2"
-began=$(date +%s.%6N) code=0
+began=$(date +%s.%N) code=0
 refusal=$(timeout "$limit" systemctl start "$1" 2>&1) || code=$?
 case $code in 0 | 124) ;; *) code=1; rm -f -- "$5/restore" ;; esac
 end_report
 journalctl --sync 2>/dev/null || :
-journalctl -u "$1" --since "@$began" --no-pager -o cat 2>&1 |
+journalctl -u "$1" --since "@${began%???}" --no-pager -o cat 2>&1 |
   grep -vE "^(Starting|Finished|Started|Stopped|Failed to start) |: Main process exited, code=exited|: Failed with result 'exit-code'|^removed [^ ]*$" |
   tail -n 40 | grep . || echo "$refusal"
 exit "$code"

@@ -22,6 +22,7 @@ const revisions = [
   '4aab3c160e632a6c',
   '31977609a1123427',
   '732e6739c3ef44be',
+  'd28005b96e921e02',
 ]
 
 test('each change of the files on hosts has its own revision', () => {

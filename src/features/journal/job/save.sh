@@ -66,7 +66,7 @@ save() {
     [ "$compacted" -gt "$last" ] || fail "${from%%=*} has refused the watch from revision $last"
     echo "revisions $((last + 1)) to $compacted were compacted before this host could save them" >&2
     open='' last=$compacted
-    [ "$target" -ge "$last" ] || target=$last now_ms=$(date +%s%3N)
+    [ "$target" -ge "$last" ] || target=$last now_ms=$(($(date +%s%N) / 1000000))
   done
   ask_leases
   now=$((now_ms / 1000)) after=$last began=$now

@@ -6,7 +6,7 @@ find_member() {
   trouble=''
   for from in $node=$own $others; do
     call "$from" 5 get etcd-deploy/any --keys-only -w json || { trouble=$trouble$answer; continue; }
-    now_ms=$(date +%s%3N) target=$(number revision) cluster_id=$(/usr/bin/printf '%x' "$(number cluster_id)")
+    now_ms=$(($(date +%s%N) / 1000000)) target=$(number revision) cluster_id=$(/usr/bin/printf '%x' "$(number cluster_id)")
     return 0
   done
   fail "no member answers: $(cause "$trouble")"

@@ -1,7 +1,7 @@
 # Prints the clock, the cause if the last run has failed, then for each cluster ID the revision of the newest good backup, the time of the last
 # complete copy, and the segments. Arguments: the directory of the backups, the unit of the journal.
 
-echo "clock $(date +%s%3N)"
+echo "clock $(($(date +%s%N) / 1000000))"
 . ../../backups/info/catalog.sh
 if [ "$(systemctl show "$2" -p ActiveState)" = ActiveState=failed ]; then
   cause=$(journalctl -u "$2" -n 8 --no-pager -o cat | sed -n 's/^journal failed: //p' | tail -n 1)
