@@ -14,8 +14,14 @@ export const certificates: Feature = {
       isSuspendable: true,
       abortDoes: 'roll it back',
       claim: claimRules(
-        (is) => is.object({ from: is.count.optional(), direction: is.literal(['forward', 'back']).optional() }),
-        ({ direction }) => words`rotate-certs --ca ${direction === 'back' && '--abort'}`,
+        (is) =>
+          is.object({
+            from: is.count.optional(),
+            to: is.literal('imported').optional(),
+            direction: is.literal(['forward', 'back']).optional(),
+          }),
+        ({ to, direction }) =>
+          words`rotate-certs --ca ${direction === 'back' ? '--abort' : to !== undefined && words`--to ${to}`}`,
       ),
       load: async () => (await import('./rotate/recorded.ts')).recordedRotation,
     },

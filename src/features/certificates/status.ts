@@ -10,10 +10,12 @@ import {
 } from '#observe/member-certificates.ts'
 import { reached } from '#observe/state.ts'
 import type { Certificate } from '#pki/certificate.ts'
+import type { PkiStore } from '#pki/store.ts'
 import type { StatusFacts, StatusSection, StatusWarning } from '#session/status-section.ts'
 import type { Colors } from '#ui/colors.ts'
 import { markedLine } from '#ui/marked-line.ts'
 import { expiryText } from '#ui/units.ts'
+import { unrecordedWarnings } from './rotate/unrecorded.ts'
 
 export interface CertificateDue {
   host: string
@@ -28,10 +30,11 @@ interface Json {
 }
 
 /** Certificates on the hosts that expire soon, or that do not fit their member. */
-export const certificatesSection: StatusSection<Json> = {
-  evaluate: (facts) => ({
+export const certificatesSection: StatusSection<Json, PkiStore | undefined> = {
+  read: async (_, pki) => pki,
+  evaluate: (facts, pki) => ({
     json: { certificatesDue: dueCertificates(facts) },
-    warnings: [...unexpectedCertificates(facts), ...rejectedWarnings(facts)],
+    warnings: [...unexpectedCertificates(facts), ...rejectedWarnings(facts), ...unrecordedWarnings(facts, pki)],
   }),
   needsAttention: ({ certificatesDue }) => certificatesDue.length > 0,
   lines: dueLines,

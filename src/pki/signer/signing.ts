@@ -9,6 +9,7 @@ import { flawsInUse } from '../checks/flaws-in-use.ts'
 import { addedByChain, chainProblems, forbiddenBy, untolerated, type Tolerates } from '../checks/verify-leaf.ts'
 import type { Changed, Contents } from '../contents.ts'
 import type { LeafKind } from '../leaf.ts'
+import { nextGeneration } from '../rotation.ts'
 import { chainAdvice, longestWaitMs, refuseUnfitAnswer } from './check-answer.ts'
 import { isSignerOf, issuingCaOf } from './issuing-ca.ts'
 import {
@@ -63,9 +64,10 @@ export class Signing {
   get adviceOnOtherCa(): string {
     const { authorities, state } = this.#storage.contents()
     const named = authorities.findLast(({ certificate }) => isSignerOf(this.signer, certificate))
+    const hasBegun = nextGeneration(state) !== undefined
     return named !== undefined && named.generation < state.ca.issues
       ? 'the cluster has retired that CA, and a move back would admit its certificates again: get the newer inventory'
-      : `move the cluster to the CA of the inventory, without downtime: ${suggest`rotate-certs --ca`}`
+      : `move the cluster to the CA of the inventory, without downtime: ${suggest`rotate-certs --ca ${hasBegun && '--continue'}`}`
   }
 
   /** The stored requests for the CA of the inventory, the oldest first. */

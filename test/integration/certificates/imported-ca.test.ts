@@ -17,7 +17,7 @@ import { cfsslCa, easyRsaCa, opensslCa, readPair, type ForeignCa, type ForeignPa
 import { summaryOf, stoppedMembers } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { clientFile, storeOf } from '../support/store.ts'
-import { cases, isReleaseRun } from '../support/tier.ts'
+import { isReleaseRun } from '../support/tier.ts'
 
 type Maker = [tool: string, make: (at: string) => Promise<ForeignCa>]
 
@@ -25,7 +25,7 @@ const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const tools = await preparePkiTools()
 const makers: Maker[] = [['openssl ca', opensslCa], ...('reason' in tools ? [] : makersOf(tools))]
 /** Pairs each tool with another one for the next CA. The two CAs of cfssl have the same subject, which etcd-deploy refuses. */
-const rotations = cases(makers.slice(0, 1), makers.slice(1)).map((maker): [...Maker, next: Maker] => {
+const rotations = (isReleaseRun ? makers : makers.slice(0, 1)).map((maker): [...Maker, next: Maker] => {
   return [...maker, makers[(makers.indexOf(maker) + 2) % makers.length] ?? maker]
 })
 

@@ -38,6 +38,7 @@ import { rotating } from './change.ts'
 import type { RotateOptions } from './command.ts'
 import { rotationName } from './operation-name.ts'
 import { deliverAtPause } from './pause-for-clients.ts'
+import { unrecordedRotation } from './unrecorded.ts'
 
 /** Runs a CA rotation to its next pause. `pki/` and the hosts show the current stage. `--abort` has its own stages. */
 export async function rotateCaOf(session: Session, options: RotateOptions): Promise<ExitCode> {
@@ -51,7 +52,9 @@ export async function rotateCaOf(session: Session, options: RotateOptions): Prom
     name: rotationName,
     confirmClaim: (claim) => confirmRotation(store, claim, options),
     observe: () => observeHosts(session),
-    decide: (found) => decide(session, options, store, found),
+    // The record is written before `pki/` names the next CA.
+    decide: (found) =>
+      decide(session, { ...options, ...(found.own?.args['to'] === 'imported' && { to: 'imported' }) }, store, found),
   })
 }
 
@@ -62,7 +65,9 @@ function confirmRotation(store: PkiStore, { args }: OperationRecord, options: Ro
   const isLastStage =
     store.next === undefined &&
     store.authorities.some(({ generation }) => generation === args['from'] && generation < store.generation)
-  const isRepeated = options.abort === true || (options.continue !== true && args['direction'] !== 'back')
+  const knowsTarget = store.next !== undefined || isLastStage || args['to'] === undefined || args['to'] === options.to
+  const isRepeated =
+    options.abort === true || (options.continue !== true && args['direction'] !== 'back' && knowsTarget)
   return confirmedIf(isRepeated, { args: { from: isLastStage ? args['from'] : beganAt(store, undefined) } })
 }
 
@@ -78,6 +83,7 @@ async function decide(
   if (nothing !== undefined) {
     // Refuses an older copy of pki/, which may lack the result of the rotation.
     await refuseMismatch(session, observed)
+    if (store.next !== undefined) throw refusedError(unrecordedRotation())
     emit({ type: 'note', message: nothing })
     // A run may have been interrupted between the end of the rotation and its last delivery.
     await deliver(session, options, 'all')
@@ -98,7 +104,7 @@ async function decide(
     ? (own?.told.length ?? 0) > 0 && (!handedOut || skipsPauses)
     : skipsPauses || caTargetOf(store, from) === 'trust the old'
   return {
-    record: recordOf(own, from, aborting),
+    record: recordOf(own, { from, ...(options.to === 'imported' && { to: options.to }) }, aborting),
     check: async () => {
       // Only a new rotation checks the clocks here. When it is resumed or aborted, they matter only for new
       // certificates.
@@ -282,9 +288,9 @@ function nextCa({ cluster }: Session, observed: ObservedState, { to }: RotateOpt
 }
 
 /** Returns the record of the unfinished rotation with the direction of this command, or a new record. */
-function recordOf(own: OperationRecord | undefined, from: number, aborting: boolean): OperationRecord {
+function recordOf(own: OperationRecord | undefined, args: OperationRecord['args'], aborting: boolean): OperationRecord {
   const direction = aborting ? 'back' : 'forward'
-  const about = { args: { ...(own?.args ?? { from }), direction }, finish: finish(aborting) }
+  const about = { args: { ...args, ...own?.args, direction }, finish: finish(aborting) }
   return own === undefined ? beginOperation({ name: rotationName, ...about }) : { ...own, ...about }
 }
 

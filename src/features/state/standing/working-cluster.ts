@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 
 import { writeFiles } from '#base/durable-files.ts'
+import { rotationName } from '#features/certificates/api.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { examineInventory } from '#inventory/resolve.ts'
 import { isSignerOf } from '#pki/signer/issuing-ca.ts'
@@ -35,7 +36,8 @@ export async function standingOf(written: Cluster, command: string | undefined):
   const outdated = outdatedOf(local.position(), writtenInventory(written))
   const record = outdated && (await state.record.read().catch(() => undefined))
   const conduct = outdated === undefined ? 'own' : conductOf(command, outdated.difference, record?.name)
-  const applied = outdated && conduct !== 'own' ? await appliedCluster(written, outdated, local) : undefined
+  const rotates = command === rotationName
+  const applied = outdated && conduct !== 'own' ? await appliedCluster(written, outdated, local, rotates) : undefined
   const cluster = applied ?? written
   if (cluster.state !== undefined) files.set(cluster.state, written)
   return { written, cluster, outdated, conduct: applied === undefined ? 'own' : conduct }
@@ -52,10 +54,15 @@ export async function standingAfterFetch(cluster: Cluster, command: string): Pro
 }
 
 /** Returns undefined if this release rejects the applied values, or if they do not fit the local edits. */
-async function appliedCluster(written: Cluster, outdated: Outdated, local: LocalCopy): Promise<Cluster | undefined> {
+async function appliedCluster(
+  written: Cluster,
+  outdated: Outdated,
+  local: LocalCopy,
+  rotates: boolean,
+): Promise<Cluster | undefined> {
   const { own, applied, values } = outdated
   const isNew = hasNewSigner(outdated)
-  const isMovePending = (isNew || signerIn(values) === undefined) && (await isStillSigning(written))
+  const isMovePending = (isNew || signerIn(values) === undefined) && (await isStillSigning(written, rotates))
   const keepsOwn = !hasNewCa(outdated) || isMovePending
   const tls = { ...(values['tls'] as Values), ...(isMovePending && { signer: signerIn(own.value) }) }
   const access: Values = keepsOwn
@@ -75,10 +82,12 @@ async function appliedCluster(written: Cluster, outdated: Outdated, local: Local
 }
 
 /** Whether `pki/` still uses the local inventory's signer. The applied inventory may name the next one long before. */
-async function isStillSigning(written: Cluster): Promise<boolean> {
+async function isStillSigning(written: Cluster, rotates: boolean): Promise<boolean> {
   const store = await withItsState(written)
     .state.openPki()
     .catch(() => undefined)
+  // A rotation that was interrupted before it chose its CA must lead to the applied signer.
+  if (rotates && store?.next === undefined) return false
   const used = store?.signerCa(store.next)
   return used !== undefined && isSignerOf(written.pki.signer, used.certificate)
 }

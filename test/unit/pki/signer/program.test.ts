@@ -184,6 +184,7 @@ describe('a store with a signer', () => {
     await expect(store.issue([server])).rejects.toMatchObject({ code: 'signer-differs', exitCode: 3 })
     const next = await store.beginCa(nextCa)
     expect(store.cas(next).map(({ subject }) => subject)).toEqual(['CN=etcd CA prod 2'])
+    expect(store.signing.adviceOnOtherCa).toMatch(/rotate-certs --ca --continue$/)
   })
 
   test('has a version that earlier releases refuse, unlike a store without one, which has no new key either', async () => {
