@@ -44,8 +44,11 @@ export function memberAdd(names: readonly string[], options: OperationOptions): 
     // Many users try `member add` first, but only the inventory can give a new node its address.
     const next = [`add a new node with its address to nodes in ${cluster.file}, then run the same command again`]
     for (const name of names) nodeNamed(cluster, name, { next })
-    for (const index of names.keys())
-      await runOperation(session, options, operationOf(session, options, names.slice(index)))
+    // An interrupted run may have stopped at a later name, whose record would refuse the earlier ones.
+    const begun = (await session.state.record.read())?.args['node']
+    const ordered = names.toSorted((a, b) => Number(b === begun) - Number(a === begun))
+    for (const index of ordered.keys())
+      await runOperation(session, options, operationOf(session, options, ordered.slice(index)))
     reportEndpoints(emit, cluster)
     return exitCode.done
   })

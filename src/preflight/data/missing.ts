@@ -1,4 +1,5 @@
 import { suggest } from '#base/suggest.ts'
+import { traitsOf } from '#engine/operation-traits.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
@@ -7,6 +8,7 @@ import { archivedDataOf } from '#observe/data/archived-data.ts'
 import { hasMemberData } from '#observe/data/member-data.ts'
 import { hasQuorum, isHealthy } from '#observe/members.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
+import { unfinishedOperation } from '../unfinished.ts'
 
 /**
  * Names an unmounted file system as the most likely cause, then an interrupted `down`. `waiting`: stopped members that
@@ -67,8 +69,17 @@ function ifLost(
     ...(waiting.length === 0
       ? []
       : [`start the other members first: ${suggest`${command} --on ${waiting.join(',')}`}`]),
-    `if the data is really lost: ${suggest`member replace ${name}`} (starting a known member on an empty directory would corrupt the cluster)`,
+    `if the data is really lost: ${replacement(name, observed)} (starting a known member on an empty directory would corrupt the cluster)`,
   ]
+}
+
+/** An operation on all members refuses `member replace`, but cannot end with a member that has no data. */
+function replacement(name: NodeName, observed: ObservedState): string {
+  const operation = unfinishedOperation(observed, undefined)
+  const { isSuspendable, formsNewCluster } = operation === undefined ? {} : traitsOf(operation)
+  if (operation === undefined || isSuspendable || formsNewCluster || 'node' in operation.args)
+    return suggest`member replace ${name}`
+  return `${suggest`member remove ${name}`}, then finish ${operation.name}, and add the member again`
 }
 
 function restoreDataOf(names: readonly NodeName[]): string[] {
