@@ -72,6 +72,7 @@ test(
     const clusterId = (await listedBackups(site)).at(-1)?.clusterId ?? ''
     await expectEnd(site.run(['snapshot restore', '--latest', '--cluster-id', clusterId]), 0, /RESTIC_PASSWORD/)
     expect(await dataOn('node1')).toEqual({ revision: 2_000_000_006, keys: 120 })
+    expect((await site.run('status')).stdout).toContain('backup-secret-missing')
 
     // Everything is lost but the file and the inventory.
     rmSync(site.pki, { recursive: true })

@@ -7,6 +7,7 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { reachedHosts } from '#observe/state.ts'
 import type { StatusFacts, StatusWarning } from '#session/status-section.ts'
 import { bytesText } from '#ui/units.ts'
+import { jobLayoutOf } from '../job/layout.ts'
 import { lowSpaceProblems } from '../stored/backup-space.ts'
 
 /** The problems of the backups on each host, and of the disks that they may share with the data. */
@@ -21,6 +22,7 @@ export function backupWarnings(facts: StatusFacts, backupHosts: readonly BackupH
     ...each(lowSpaceProblems),
     ...each((desired, host) => unusable(desired, host, clusterId)),
     ...fullDisks(facts, listed),
+    ...missingSecrets(facts),
   ]
   // One failed run is no emergency: the next one may succeed before the newest backup is too old.
   const others = [
@@ -56,6 +58,20 @@ function unusable({ copyWith }: Backup, { host, backups }: ListedHost, clusterId
       }),
     )
   return problems
+}
+
+/** An operation goes on without a secret that it cannot read. `status` reads none, so this is not among the drift. */
+function missingSecrets({ cluster, observed }: StatusFacts): Problem[] {
+  const at = jobLayoutOf(cluster)
+  return reachedHosts(observed).flatMap(([host, { files }]) => {
+    const missing = Object.keys(cluster.backup?.secrets ?? {}).filter((name) => !files.has(`${at.secrets}/${name}`))
+    if (missing.length === 0 || !files.has(at.settings)) return []
+    return warningOn(host, {
+      code: 'backup-secret-missing',
+      message: `copyWith lacks these values of backup.secrets: ${missing.join(', ')}`,
+      next: `to install them: ${suggest`up`}`,
+    })
+  })
 }
 
 /** The member stops if it cannot create its next log file. */
