@@ -52,8 +52,8 @@ export function remedyFor({ codes, suggestions, text }: Answer, situation: Situa
     calls.filter((each) => each.join(' ') === args.join(' ')).length
   const open = suggestions
     .map((args) => (args[0] === 'maintain' ? nightlyRun : args))
-    // A CA rotation has two pauses.
-    .filter((args) => isWanted(args, pending[0] ?? []) && count(pending, args) === 0 && count(followed, args) < 2)
+    // A CA rotation has three stages.
+    .filter((args) => isWanted(args, pending[0] ?? []) && count(pending, args) === 0 && count(followed, args) < 3)
     .toSorted((a, b) => count(followed, a) - count(followed, b))
   if (hasOldInventory && codes.includes('inventory-outdated'))
     return open.find((args) => args.includes('--update-inventory')) ?? 'pull the inventory'

@@ -25,7 +25,7 @@ export interface Data {
   dropped: string[]
   /** The ID of a lease is also its TTL in seconds. */
   leases: { id: number; revision: number }[]
-  snapshots: { file: string; revision: number }[]
+  snapshots: { file: string; revision: number; version: string }[]
 }
 
 export interface Restore {

@@ -89,7 +89,7 @@ export class Turn {
       const run = await this.#runChecked(call, goal, isGoal)
       if (isDeepStrictEqual(this.controller.inventory(), result)) repository = result
       const answer = answerOf(run, model)
-      const hasEnded = goal.isOnce && eventsOf(run, 'record-removed').length > 0
+      const hasEnded = goal.isOnce && call[0] !== 'member' && eventsOf(run, 'record-removed').length > 0
       if (hasEnded || (answer.isDone && isGoal)) {
         model.inventory = result
         const isAfterFault = this.wasHit && !wasHitBefore

@@ -7,7 +7,7 @@ import { hideHosts, untilLeaderless } from '../../integration/support/lost-hosts
 import { eventsOf, notesOf } from '../../integration/support/run-events.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { collectCopies } from '../copies.ts'
-import { failIfAny, membersOf, type Data } from '../model.ts'
+import { failIfAny, membersOf, type Data, type Model } from '../model.ts'
 import { isNotPaused, type Move } from '../move.ts'
 import type { Goal, Turn } from '../turn.ts'
 import { keptBackups, reinstall } from '../world.ts'
@@ -56,10 +56,10 @@ export const dataMoves: readonly Move[] = [
   {
     name: 'restore an old snapshot',
     commands: { 'snapshot restore': 80 },
-    when: ({ data }) => data.snapshots.length > 0,
+    when: (model) => restorable(model).length > 0,
     isOutage: true,
     play(turn) {
-      const { file, revision } = turn.pick(turn.model.data.snapshots)
+      const { file, revision } = turn.pick(restorable(turn.model))
       return restore(turn, [...replace, file], revision)
     },
   },
@@ -129,9 +129,14 @@ export const dataMoves: readonly Move[] = [
 export async function saveSnapshot(turn: Turn): Promise<Data['snapshots'][number]> {
   const file = join(turn.world.folder, `step-${turn.number}.db`)
   await turn.reach(['snapshot', 'save', file])
-  const saved = { file, revision: servedRevision(await snapshotStatus(file)) }
+  const saved = { file, revision: servedRevision(await snapshotStatus(file)), version: turn.model.inventory.version }
   turn.model.data.snapshots.push(saved)
   return saved
+}
+
+/** etcd cannot read the data of a newer series. */
+function restorable({ data, inventory }: Model): Data['snapshots'] {
+  return data.snapshots.filter(({ version }) => version <= inventory.version)
 }
 
 /** `least` is the revision that the source is known to have. A restore resumes only on its own controller. */

@@ -17,7 +17,7 @@ test.each<[string, Partial<Answer & Situation>, Remedy | undefined]>([
   ['skips advice that gives up or only reads', { suggestions: [...harmful, ['start']] }, ['start']],
   ['installs no timer on this machine', { suggestions: [['maintain', '--install']] }, nightlyRun],
   ['prefers new advice', { suggestions: [['up'], ['start']], followed: [['up']] }, ['start']],
-  ['does not go in circles', { suggestions: [['restart'], ['up']], followed: [['up'], ['up']] }, undefined],
+  ['does not go in circles', { suggestions: [['restart'], ['up']], followed: [['up'], ['up'], ['up']] }, undefined],
 ])('the user %s', (_, facts, remedy) => {
   const answer = { isDone: false, codes: [], suggestions: [], text: '', ...facts }
   const situation = { pending: [['restart']], followed: [], wrongSecrets: [], hasOldInventory: false, ...facts }
