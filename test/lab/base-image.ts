@@ -8,6 +8,7 @@ import { folders } from './folders.ts'
 import { LabError, mustRun, run } from './process.ts'
 import { architecture } from './releases/versions.ts'
 import { suites, type Suite } from './suites.ts'
+import { needProgram, rootTarball } from './systems/root-tarball.ts'
 
 /**
  * The image has few packages, because etcd-deploy must work without python, curl and openssl. `LAB_PACKAGES` adds those that the other
@@ -20,8 +21,13 @@ const contents = createHash('sha256').update(packages.join(' ')).digest('hex').s
 
 /** Returns Debian's image if the engine has it or can pull it. Otherwise debootstrap creates a base image from Debian's packages. */
 export async function baseImage(suite: Suite, say: (line: string) => void): Promise<string> {
-  const official = suites[suite].image
+  const wanted = suites[suite]
   const ownBase = `etcd-deploy-lab-base:${suite}-${contents}`
+  if ('system' in wanted) {
+    await mustRun('docker', ['import', await rootTarball({ ...wanted.system, packages }), ownBase])
+    return ownBase
+  }
+  const official = wanted.image
   for (const image of [official, ownBase]) {
     if ((await run('docker', ['image', 'inspect', image])).code === 0) return image
   }
@@ -41,9 +47,7 @@ export async function baseImage(suite: Suite, say: (line: string) => void): Prom
 }
 
 async function debootstrap(suite: Suite, tarball: string): Promise<void> {
-  if ((await run('debootstrap', ['--version'])).code !== 0) {
-    await mustRun('apt-get', ['install', '-y', '--no-install-recommends', 'debootstrap'])
-  }
+  await needProgram('debootstrap', 'debootstrap')
   await mkdir(folders.base, { recursive: true })
   const folder = await mkdtemp(join(folders.base, '.making-'))
   try {

@@ -29,7 +29,8 @@ export async function ensureImage(say: (line: string) => void, suite = currentSu
   }
 }
 
-function fillContext(context: string): void {
+/** Copies the files that become /etc/lab. */
+export function fillContext(context: string): void {
   cpSync(recipe, context, { recursive: true })
   cpSync(join(folders.state, 'host-keys'), join(context, 'host-keys'), { recursive: true })
   cpSync(stateFiles.opsPassword, join(context, 'ops-password'))

@@ -14,7 +14,7 @@ const suiteNames = Object.keys(suites).join(', ')
 
 const usage = `npm run lab -- COMMAND
   up [--hosts N] [--bastion]   start node1..nodeN, also stopped ones (default 3, at most 7; the bastion starts with node7)
-     [--suite NAME]            with this release of Debian, until down: ${suiteNames} (default ${defaultSuite})
+     [--suite NAME]            with this system, until down: ${suiteNames} (default ${defaultSuite})
   down [--engine]              delete hosts and network, and stop the Docker engine if the lab started it
   reset [NODE...]              create the hosts again with the same keys
   wipe NODE                    the same for one host of the demo, whose certificates stay

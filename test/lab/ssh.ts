@@ -5,14 +5,14 @@ import { stateFiles } from './state.ts'
 export function sshCommand(name: HostName, user: string, command: string[]): string[] {
   const { address, sshPort } = labHost(name)
   const to = sshPort === undefined ? [`${user}@${address}`] : ['-p', String(sshPort), `${user}@127.0.0.1`]
-  const jump = ['ssh', ...options, '-W', '%h:%p', '-p', String(labHost('bastion').sshPort), 'deploy@127.0.0.1'].join(
+  const jump = ['ssh', ...sshOptions, '-W', '%h:%p', '-p', String(labHost('bastion').sshPort), 'deploy@127.0.0.1'].join(
     ' ',
   )
   const through = sshPort === undefined ? ['-o', `ProxyCommand=${jump}`] : []
-  return ['ssh', ...options, ...through, ...to, ...(command.length > 0 ? ['--', ...command] : [])]
+  return ['ssh', ...sshOptions, ...through, ...to, ...(command.length > 0 ? ['--', ...command] : [])]
 }
 
-const options = [
+export const sshOptions = [
   ['-F', '/dev/null'],
   ['-i', stateFiles.key],
   ['-o', 'IdentitiesOnly=yes'],

@@ -2,12 +2,14 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { folders } from './folders.ts'
+import { ubuntuUserland } from './systems/ubuntu-userland.ts'
 
-/** The releases of Debian that the hosts can run. systemd 256 boots with cgroup v1 only if it is forced to, and 258 not at all. */
+/** The systems that the hosts can run. systemd 256 boots with cgroup v1 only if it is forced to, and 258 not at all. */
 export const suites = {
   bullseye: { image: 'debian:11', cgroupV1: 'works' },
   bookworm: { image: 'debian:12', cgroupV1: 'works' },
   trixie: { image: 'debian:13', cgroupV1: 'forced' },
+  uutils: { system: ubuntuUserland, cgroupV1: 'forced' },
   forky: { image: 'debian:forky', cgroupV1: 'fails' },
 } as const
 export type Suite = keyof typeof suites

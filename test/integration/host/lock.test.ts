@@ -121,7 +121,7 @@ describe('a controller that works or ends', { concurrent: true }, () => {
   it('a lost connection is reported as a lost lock', { concurrent: false }, async (context) => {
     const host = await logIn(target('node2'), context.onTestFinished)
     const lock = await host.lock(fenceOf('ana'), [], runOptions())
-    await onHost('node2', 'pkill -KILL -f "^sshd: root@notty"')
+    await onHost('node2', 'pkill -KILL -f "^sshd(-session)?: root@notty"')
     expect(lock.kind === 'locked' && (await lock.lost).message).toMatch(/connection .* was lost/)
     await expect(host.run([{ text: ':' }], runOptions())).rejects.toThrow(/connection .* was lost/)
   })

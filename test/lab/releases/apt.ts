@@ -5,7 +5,7 @@ import { debianKeyring, debianMirror } from '../debian.ts'
 import { architecture } from './versions.ts'
 
 /** Returns options that give apt its own sources, lists and cache, so that the settings of the machine stay unchanged. */
-export async function ownApt(suite: string, folder: string): Promise<string[]> {
+export async function ownApt(suite: string, folder: string, arch = architecture): Promise<string[]> {
   for (const name of ['lists/partial', 'cache/archives/partial']) await mkdir(join(folder, name), { recursive: true })
   const source = join(folder, 'sources.list')
   await writeFile(source, `deb [signed-by=${debianKeyring}] ${await debianMirror()} ${suite} main\n`)
@@ -15,8 +15,8 @@ export async function ownApt(suite: string, folder: string): Promise<string[]> {
     'Dir::State::lists': join(folder, 'lists'),
     'Dir::State::status': '/dev/null',
     'Dir::Cache': join(folder, 'cache'),
-    'APT::Architecture': architecture,
-    'APT::Architectures': architecture,
+    'APT::Architecture': arch,
+    'APT::Architectures': arch,
     'APT::Default-Release': '',
     'APT::Sandbox::User': 'root',
     'Acquire::Languages': 'none',

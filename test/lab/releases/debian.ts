@@ -8,10 +8,15 @@ import { packRelease } from './tarball.ts'
 import { architecture, programsOf } from './versions.ts'
 
 /** Repacks Debian's build of this version. It depends only on libc, so it runs on the same and newer releases of Debian. */
-export async function debianRelease(version: string, suite: string, folder: string): Promise<void> {
+export async function debianRelease(
+  version: string,
+  suite: string,
+  folder: string,
+  arch = architecture,
+): Promise<void> {
   const missing = debianMissing()
   if (missing !== undefined) throw new LabError(missing)
-  const apt = await ownApt(suite, join(folder, 'apt'))
+  const apt = await ownApt(suite, join(folder, 'apt'), arch)
   await mustRun('apt-get', [...apt, 'update'], { timeoutMs: 180_000 })
   const unpacked = join(folder, 'unpacked')
   for (const name of ['etcd-server', 'etcd-client']) {
@@ -19,7 +24,7 @@ export async function debianRelease(version: string, suite: string, folder: stri
     const wanted = offered.find((each) => each.startsWith(`${version}+`) || each.startsWith(`${version}-`))
     if (wanted === undefined)
       throw new LabError(`Debian ${suite} offers ${name} in these versions: ${offered.join(', ') || 'none'}`)
-    await mustRun('apt-get', [...apt, 'download', `${name}:${architecture}=${wanted}`], {
+    await mustRun('apt-get', [...apt, 'download', `${name}:${arch}=${wanted}`], {
       cwd: folder,
       timeoutMs: 180_000,
     })
@@ -27,7 +32,7 @@ export async function debianRelease(version: string, suite: string, folder: stri
   const packages = (await readdir(folder)).filter((name) => name.endsWith('.deb'))
   for (const name of packages) await mustRun('dpkg', ['-x', join(folder, name), unpacked])
   const programs = programsOf(version).map((program) => join(unpacked, 'usr/bin', program))
-  await packRelease(version, programs, folder)
+  await packRelease(version, programs, folder, arch)
 }
 
 async function packageVersions(apt: string[], name: string): Promise<string[]> {

@@ -6,8 +6,8 @@ import { mustRun } from '../process.ts'
 import { tarballName } from './versions.ts'
 
 /** Packs a release like etcd's maintainers: one top directory with the name of the file, and SHA256SUMS beside the tarball. */
-export async function packRelease(version: string, programs: string[], folder: string): Promise<void> {
-  const file = tarballName(version)
+export async function packRelease(version: string, programs: string[], folder: string, arch?: string): Promise<void> {
+  const file = tarballName(version, arch)
   const top = file.replace(/\.tar\.gz$/, '')
   await mkdir(join(folder, top))
   for (const program of programs) {

@@ -14,8 +14,8 @@ export const wantedReleases = [
 
 export const architecture = process.arch === 'arm64' ? 'arm64' : 'amd64'
 
-export function tarballName(version: string): string {
-  return `etcd-v${version}-linux-${architecture}.tar.gz`
+export function tarballName(version: string, arch = architecture): string {
+  return `etcd-v${version}-linux-${arch}.tar.gz`
 }
 
 /** etcdutl exists since 3.5. */
