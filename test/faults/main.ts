@@ -1,10 +1,9 @@
-import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 
+import manifest from '../../package.json' with { type: 'json' }
 import { labs as labNumbers } from '../gate/lab.ts'
-import { programNow } from '../gate/where-run.ts'
+import { passedBefore } from '../gate/passed-before.ts'
 import { disksMissing } from '../lab/disks.ts'
-import { cache } from '../lab/folders.ts'
 import { printError } from '../lab/print-error.ts'
 import { LabError } from '../lab/process.ts'
 import { prepareReleases } from '../lab/releases/prepare.ts'
@@ -18,7 +17,7 @@ import { runRelease } from './release.ts'
 import { runTrials, summaryText, type Outcome, type Running } from './run-trials.ts'
 import { usualTrials, type Trial } from './trials.ts'
 
-const usage = `npm run test:faults -- [--operation NAME]… [--fault NAME]… [--event N] [--once] [--minutes N] [--release]
+const usage = `npm run test:faults -- [--operation NAME]… [--fault NAME]… [--event N] [--once] [--minutes N] [--resume] [--release]
 Kills every operation at each of its changes, tries the other faults on a few operations, and writes docs/faults.md.
 Uses labs 1 and 2, or the one in LAB. A run of a part does not write the page.
   --operation  ${operations.map(nameOf).join(', ')}
@@ -27,7 +26,8 @@ Uses labs 1 and 2, or the one in LAB. A run of a part does not write the page.
   --event      a single fault at this event (the first is 1)
   --once       do not repeat a trial that fails
   --minutes    start no trial after this time; those that are left count as failed
-  --release    a single kill at each event, and each fault on each operation; takes hours, and resumes for the same program`
+  --resume     leave out the trials that have passed since the last whole run without this flag began
+  --release    two more faults on each operation, which the version in package.json chooses`
 
 process.on('exit', temporaryFolder())
 process.on('SIGINT', () => process.exit(130))
@@ -47,7 +47,16 @@ async function main(): Promise<void> {
   const list = { type: 'string', multiple: true } as const
   const flag = { type: 'boolean', default: false } as const
   const { values } = parseArgs({
-    options: { operation: list, fault: list, event: text, minutes: text, once: flag, release: flag, help: flag },
+    options: {
+      operation: list,
+      fault: list,
+      event: text,
+      minutes: text,
+      once: flag,
+      resume: flag,
+      release: flag,
+      help: flag,
+    },
   })
   if (values.help) return console.log(usage)
   const named = values.operation?.flatMap(operationsOf) ?? operations
@@ -61,18 +70,29 @@ async function main(): Promise<void> {
       ? partOf(named, faults, values.operation !== undefined && values.fault !== undefined)
       : named.flatMap((each) => faults.map((fault) => ({ operation: nameOf(each), fault, event })))
 
-  const [startedMs, program] = [Date.now(), await programNow()]
-  const noDisks = trials.some(({ fault }) => cutsPower(fault)) ? await disksMissing() : undefined
+  const startedMs = Date.now()
+  const passed = await passedBefore<Outcome>(values.release ? 'release-faults' : 'faults', {
+    resumes: values.resume,
+    isPart,
+  })
+  const noDisks = !values.release && trials.some(({ fault }) => cutsPower(fault)) ? await disksMissing() : undefined
   if (noDisks !== undefined) throw new LabError(`the power cannot be cut: ${noDisks}\nchoose other faults with --fault`)
   await prepareReleases(console.log)
   // One after the other, because the first one may build the image.
   for (const lab of labs) await lab.start()
   const untilMs = startedMs + minutes * 60_000
-  const running: Running = { labs, untilMs, repeats: !values.once, isVerbose: isPart, mustHit: true, say: console.log }
+  const running: Running = {
+    labs,
+    untilMs,
+    passed,
+    repeats: !values.once,
+    isVerbose: isPart,
+    mustHit: true,
+    say: console.log,
+  }
   let outcomes: Outcome[]
   if (values.release) {
-    const file = join(cache, 'faults', `${program}.json`)
-    outcomes = await runRelease({ program, file, operations: named.map(nameOf), isWanted }, running)
+    outcomes = await runRelease({ seed: manifest.version, operations: named.map(nameOf), isWanted }, running)
   } else {
     outcomes = await runTrials(trials, running)
     if (!isPart) await writePage(outcomes)

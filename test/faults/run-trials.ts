@@ -1,4 +1,5 @@
 import { runOnLabs } from '../gate/on-labs.ts'
+import type { PassedBefore } from '../gate/passed-before.ts'
 import { repeating, trialName, type Result, type Trial } from './trials.ts'
 
 export interface Outcome extends Result {
@@ -21,14 +22,15 @@ export interface Running {
   /** No trial starts or is repeated after this time. Those that are left count as failed. */
   untilMs: number
   say(text: string): void
-  onPassed?(outcome: Outcome): void
+  passed?: PassedBefore<Outcome> | undefined
 }
 
 /** Each lab takes the next trial as soon as it is free. Returns the outcomes in the order of the trials. */
 export async function runTrials(trials: readonly Trial[], running: Running): Promise<Outcome[]> {
   const attempts = await runOnLabs(trials, {
     labs: running.labs,
-    run: (trial, lab) => attempt(lab, trial, running),
+    // An unstable trial must not look like a success to a resumed run.
+    run: (trial, lab, isRepetition) => attempt(lab, trial, isRepetition ? { ...running, passed: undefined } : running),
     needsRepetition: ({ failure }: Outcome) => running.repeats && failure !== undefined,
   })
   return attempts.map(({ first, repeated }) => {
@@ -48,6 +50,8 @@ export function summaryText(outcomes: readonly Outcome[]): string {
 }
 
 async function attempt(lab: Running['labs'][number], trial: Trial, running: Running): Promise<Outcome> {
+  const earlier = running.passed?.get(trialName(trial))
+  if (earlier !== undefined) return earlier
   if (Date.now() >= running.untilMs) return { trial, seconds: 0, hits: [], events: 0, failure: notRun }
   const outcome: Outcome = { trial, ...(await lab.run(trial)) }
   const { seconds, hits } = outcome
@@ -56,6 +60,6 @@ async function attempt(lab: Running['labs'][number], trial: Trial, running: Runn
   const moments = failure !== undefined || running.isVerbose ? hits.map((hit) => `    ${hit}`) : []
   const line = `${failure === undefined ? '✓' : '✗'} ${trialName(trial)}: hit ${hits.length} times in ${seconds} s`
   running.say([line, ...moments, ...(failure === undefined ? [] : [failure])].join('\n'))
-  if (failure === undefined) running.onPassed?.(outcome)
+  if (failure === undefined) running.passed?.add(trialName(trial), outcome)
   return outcome
 }

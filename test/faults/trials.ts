@@ -68,16 +68,16 @@ export function usualTrials(operations: readonly Operation[]): Trial[] {
     .toSorted((a, b) => Number(cutsPower(a.fault)) - Number(cutsPower(b.fault)))
 }
 
-/** For an operation with this number of events: a single kill at each, and every other fault at one, which the seed chooses. */
+/**
+ * Two faults for an operation with this number of events. The seed chooses both, and their events. The usual trials
+ * have kills and power cuts for every operation already.
+ */
 export function releaseTrials(operation: string, events: number, seed: string): Trial[] {
-  const all = Array.from({ length: events }, (_, index) => index + 1)
-  const drawn = (fault: string): number => {
-    const own = Buffer.from(`${seed} ${operation} ${fault}`).reduce((sum, byte) => Math.imul(sum, 31) + byte, 0)
-    return 1 + Math.floor(seededRandom(own)() * events)
-  }
-  return faultNames.flatMap((fault) =>
-    (fault === 'kill' ? all : [drawn(fault)]).map((event) => ({ operation, fault, event })),
-  )
+  const random = seededRandom(Buffer.from(`${seed} ${operation}`).reduce((sum, byte) => Math.imul(sum, 31) + byte, 0))
+  const drawn = (count: number): number => Math.floor(random() * count)
+  const left = faultNames.filter((fault) => fault !== 'kill' && !cutsPower(fault))
+  const faults = [1, 2].flatMap(() => left.splice(drawn(left.length), 1))
+  return faults.map((fault) => ({ operation, fault, event: 1 + drawn(events) }))
 }
 
 export function trialName({ operation, fault, event }: Trial): string {

@@ -9,7 +9,7 @@ export interface LabRun {
   /** At this time the running files are ended. */
   untilMs?: number | undefined
   once?: boolean
-  onPassed?(file: string): void
+  onPassed?(result: FileResult): void
 }
 
 /** A failure just before the end of the time must not decide the run without its repetition. */
@@ -51,7 +51,8 @@ export async function runLabFiles(
     const seconds = (performance.now() - begun) / 1000
     const result = asOneFile({ file, seconds }, parts)
     if (result.failed > 0) console.log(output)
-    else onPassed?.(file)
+    // An unstable or skipped file must not look like a success to a resumed run.
+    else if (!isRepetition && result.passed > 0) onPassed?.(result)
     console.log(`${markOf(result)} ${seconds.toFixed(0).padStart(4)} s  ${file}: ${countsText(result)}`)
     // A failed test may have left hosts frozen or cut off, which would fail the next file too.
     if (result.failed > 0) await reset(lab)

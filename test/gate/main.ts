@@ -2,10 +2,11 @@ import { spawnSync } from 'node:child_process'
 import { parseArgs } from 'node:util'
 
 import { defaultSuite, type Suite } from '../lab/suites.ts'
-import { runLabFiles, type LabRun } from './lab-files.ts'
+import { runLabFiles } from './lab-files.ts'
 import { bringUpLab, startLabs } from './lab.ts'
 import { inOrder, recentlyChanged, turnOfCommit } from './order.ts'
 import { passedBefore } from './passed-before.ts'
+import type { FileResult } from './reporter.ts'
 import { shellScripts } from './shell-scripts.ts'
 import { shellcheck } from './shellcheck.ts'
 import { npmScript, stage, total, type Counts } from './stage.ts'
@@ -21,6 +22,8 @@ const { values, positionals: words } = parseArgs({
     release: { type: 'boolean', default: false },
     // Leaves out what `npm test` has just done.
     rest: { type: 'boolean', default: false },
+    // Leaves out the integration tests that have passed since the last run without this flag began.
+    resume: { type: 'boolean', default: false },
     // Does not repeat a file that fails.
     once: { type: 'boolean', default: false },
     // Ends the integration tests after this time.
@@ -36,6 +39,12 @@ process.chdir(new URL('../..', import.meta.url).pathname)
 
 const summary: Summary = { stages: [], skipped: [], results: [], unstable: [], notRun: [] }
 
+const passed = await passedBefore<FileResult>(values.release ? 'release' : 'full', {
+  resumes: values.resume,
+  isPart: words.length > 0 || !(values.full || values.release),
+})
+// This clears the fault trials of an earlier run, in case this one is interrupted before them.
+if (values.release && !values.resume) await passedBefore('release-faults', { resumes: false, isPart: words.length > 0 })
 const isWhole = !values.release && !values.rest
 if (isWhole) await staticChecks()
 if (!values.rest) await check('build', () => npmScript('build'))
@@ -79,32 +88,29 @@ async function integrationTests(): Promise<void> {
 }
 
 async function releaseTests(): Promise<void> {
-  const passed = await passedBefore()
-  const onSuite = (suite: Suite, files: readonly string[], env = {}): Promise<Counts> =>
-    check(`hosts of ${suite}`, async () => {
-      const open = chosen(files).filter((file) => !passed.has(`${suite} ${file}`))
-      console.log(`${chosen(files).length - open.length} files have passed with this commit before`)
-      if (open.length > 0) await startLabs(suite)
-      return labFiles(open, { env, onPassed: (file) => passed.add(`${suite} ${file}`) })
-    })
-  await onSuite(defaultSuite, releaseFiles(), { RELEASE: '1' })
-  await onSuite('bullseye', otherSuites.bullseye)
-  await onSuite('trixie', otherSuites.trixie)
+  await check('further cases', () => labFiles(releaseFiles(), defaultSuite, { RELEASE: '1' }))
+  for (const [suite, files] of Object.entries(otherSuites))
+    await check(`hosts of ${suite}`, () => labFiles(files, suite as Suite))
   await startLabs(defaultSuite)
-  if (words.length === 0 && untilMs === undefined) await check('all faults', allFaults)
+  if (words.length === 0 && untilMs === undefined) await check('further faults', furtherFaults)
 }
 
-async function allFaults(): Promise<Counts> {
-  const { status } = spawnSync(process.execPath, ['test/faults/main.ts', '--release'], { stdio: 'inherit' })
+async function furtherFaults(): Promise<Counts> {
+  const args = ['test/faults/main.ts', '--release', ...(values.resume ? ['--resume'] : [])]
+  const { status } = spawnSync(process.execPath, args, { stdio: 'inherit' })
   return { passed: status === 0 ? 1 : 0, failed: status === 0 ? 0 : 1, skipped: 0 }
 }
 
-async function labFiles(files: readonly string[], options: LabRun = {}): Promise<Counts> {
-  const { results, unstable, notRun } = await runLabFiles(chosen(files), { ...options, untilMs, once: values.once })
-  summary.results.push(...results)
+async function labFiles(files: readonly string[], suite: Suite = defaultSuite, env = {}): Promise<Counts> {
+  const earlier = chosen(files).flatMap((file) => passed.get(`${suite} ${file}`) ?? [])
+  const open = chosen(files).filter((file) => passed.get(`${suite} ${file}`) === undefined)
+  if (suite !== defaultSuite && open.length > 0) await startLabs(suite)
+  const onPassed = (result: FileResult): void => passed.add(`${suite} ${result.file}`, result)
+  const { results, unstable, notRun } = await runLabFiles(open, { env, onPassed, untilMs, once: values.once })
+  summary.results.push(...earlier, ...results)
   summary.unstable.push(...unstable)
   summary.notRun.push(...notRun)
-  return total(results)
+  return total([...earlier, ...results])
 }
 
 function chosen(files: readonly string[]): string[] {

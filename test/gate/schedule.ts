@@ -26,8 +26,8 @@ export async function runFiles(files: readonly string[], schedule: Schedule): Pr
     run: async (file, lab, isRepetition) =>
       schedule.timeIsUp.aborted && !isRepetition ? undefined : schedule.run(file, lab, isRepetition),
     needsRepetition: (result) => schedule.once !== true && result !== undefined && result.failed > 0,
-    // Such a file judges latencies, which the load of another lab would change.
-    isAlone: (file) => file.endsWith('.alone.test.ts'),
+    // Such a file judges latencies or emulates a machine, and the load of another lab would fail it.
+    isAlone: (file) => file.includes('.alone.'),
     // inventory.example.ts has the addresses of the first lab.
     needsFirstLab: (file) => file.endsWith('.first-lab.test.ts'),
   })

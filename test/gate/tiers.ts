@@ -34,12 +34,16 @@ const ofSystemd = [
 ]
 
 /**
- * What `test:release` repeats on Debian 11 and 13. Without internet, the lab's etcd 3.4 and 3.5 for the upgrades come from packages that
+ * What `test:release` repeats on other systems. Without internet, the lab's etcd 3.4 and 3.5 for the upgrades come from packages that
  * need a newer glibc than Debian 11 has.
  */
 export const otherSuites = {
   bullseye: ofSystemd.map(pathOf),
   trixie: [...ofSystemd, 'upgrade/upgrade'].map(pathOf),
+  // Beside each command: the sudo password, the lock, and the retention of backups.
+  uutils: ['systems/ubuntu-userland.release', 'every-command', 'cluster/secrets', 'host/lock', 'backups/backup'].map(
+    pathOf,
+  ),
 }
 
 const parsed = new Map<string, Import[]>()

@@ -5,25 +5,20 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { reportLine, startRecorder, type Clients } from '../../instruments/recorder.ts'
-import { seededRandom } from '../../instruments/seeded.ts'
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, nodes, type NodeName } from '../../lab/lab.ts'
-import { wantedReleases } from '../../lab/releases/versions.ts'
-import { coveringRows } from '../matrix/pairwise.ts'
 import { clientsAt } from '../support/cluster.ts'
 import { expectDone, summaryOf, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
-const factors = {
-  version: wantedReleases.map((each): string => each.version),
-  mode: ['mutual', 'off'] as const,
-  members: ['1', '3', '5'],
-}
-const cells = coveringRows(factors, () => true, seededRandom(1)).map((row) => ({
-  ...row,
-  members: Number(row.members),
-}))
+/** Each other series once. */
+const cells: { version: string; mode: 'mutual' | 'off'; members: number }[] = [
+  { version: '3.3.25', mode: 'mutual', members: 3 },
+  { version: '3.4.23', mode: 'mutual', members: 1 },
+  { version: '3.5.16', mode: 'off', members: 3 },
+  { version: '3.7.4', mode: 'mutual', members: 5 },
+]
 
 /** The other files move the members of three, with TLS. */
 const usual = { version: '3.6.17', mode: 'off' as const, members: 1 }

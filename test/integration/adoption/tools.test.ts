@@ -11,19 +11,15 @@ import { testAdoptions, type Adoption } from './side-by-side.ts'
 if (isReleaseRun) beforeAll(async () => void (await kubeadmProgram()), 1_800_000)
 
 // Clusters that a package or a tool has set up, and what that tool can still do to them.
-testAdoptions(
-  cases<Adoption>(
-    [
-      { kind: 'kubespray', members: 1, isReverted: true, later: afterKubespray },
-      { kind: 'debian', members: 1, isReverted: true, later: afterDebian },
-      { kind: 'kubespray-events', members: 1, flags: ['--port', '2383', '--cluster', 'events'] },
-      // All members have the same name.
-      { kind: 'rpm', members: 2, isReverted: true },
-      { kind: 'etcdadm', members: 2, later: afterEtcdadm },
-    ],
-    [{ kind: 'kubeadm', members: 3, later: afterKubeadm }],
-  ),
-)
+testAdoptions([
+  { kind: 'kubespray', members: 1, isReverted: true, later: afterKubespray },
+  { kind: 'debian', members: 1, isReverted: true, later: afterDebian },
+  { kind: 'kubespray-events', members: 1, flags: ['--port', '2383', '--cluster', 'events'] },
+  // All members have the same name.
+  { kind: 'rpm', members: 2, isReverted: true },
+  { kind: 'etcdadm', members: 2, later: afterEtcdadm },
+  ...cases<Adoption>([], [{ kind: 'kubeadm', members: 3, later: afterKubeadm }]),
+])
 
 function afterDebian(site: () => FoundSite, [host]: Hosts): void {
   const apt = (command: string) => site().found.later?.[`apt ${command}`]?.(host)

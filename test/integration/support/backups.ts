@@ -11,8 +11,8 @@ import type { Site } from './site.ts'
 export async function runUnit(host: NodeName, unit = 'etcd-backup'): Promise<{ result: string; journal: string }> {
   const output = await hostOutput(
     host,
-    `began=$(date +%s.%6N); systemctl reset-failed ${unit} 2>/dev/null; systemctl start ${unit} 2>/dev/null
-    systemctl show -p Result --value ${unit}; journalctl --sync; journalctl -u ${unit} --since @$began -o cat`,
+    `began=$(date +%s.%N); systemctl reset-failed ${unit} 2>/dev/null; systemctl start ${unit} 2>/dev/null
+    systemctl show -p Result --value ${unit}; journalctl --sync; journalctl -u ${unit} --since @\${began%???} -o cat`,
   )
   const [result = '', ...lines] = output.split('\n')
   return { result, journal: lines.join('\n') }

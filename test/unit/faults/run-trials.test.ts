@@ -6,8 +6,9 @@ import { expect, onTestFinished, test } from 'vitest'
 
 import { pageText } from '../../faults/page-text.ts'
 import { runRelease } from '../../faults/release.ts'
-import { runTrials, summaryText, type Running } from '../../faults/run-trials.ts'
+import { runTrials, summaryText, type Outcome, type Running } from '../../faults/run-trials.ts'
 import { trialName, type Trial } from '../../faults/trials.ts'
+import { passedBefore } from '../../gate/passed-before.ts'
 
 /** Two labs, in which each named trial fails this many times. `ran` lists all attempts. */
 function twoLabs(failures: Record<string, number> = {}, hits = ['here', 'there']): Running & { ran: string[] } {
@@ -67,13 +68,24 @@ test('the page shows kills, other faults and failures', async () => {
   expect(page).toContain('- etcd 3.7.4\n')
 })
 
-test('a run for a release resumes with the trials that have not passed', async () => {
+test('a run resumes with the trials that have not passed, until a whole one begins anew', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'faults-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  const release = { program: 'one', file: join(folder, 'one.json'), operations: ['restart'], isWanted: () => true }
-  const first = await runRelease(release, twoLabs({ 'restart · kill · event 2': 2 }))
-  expect(summaryText(first)).toMatch(/\n11 passed, 1 failed$/)
-  const again = twoLabs()
-  expect(summaryText(await runRelease(release, again))).toBe('12 passed, 0 failed')
-  expect(again.ran).toEqual(['1: restart · kill · event 2'])
+  const run = async (how: { resumes?: true; isPart?: true }, failing = {}): Promise<[number, string | undefined]> => {
+    const passed = await passedBefore<Outcome>('faults', { resumes: false, isPart: false, folder, ...how })
+    const running = { ...twoLabs(failing), repeats: false, passed }
+    const summary = summaryText(await runTrials(trials, running))
+    return [running.ran.length, summary.split('\n').at(-1)]
+  }
+  expect(await run({}, { 'down · kill': 1 })).toEqual([3, '2 passed, 1 failed'])
+  expect(await run({ isPart: true })).toEqual([3, '3 passed, 0 failed'])
+  expect(await run({ resumes: true })).toEqual([1, '3 passed, 0 failed'])
+  expect(await run({}, failures)).toEqual([3, '1 passed, 2 failed'])
+  expect(await run({ resumes: true })).toEqual([2, '3 passed, 0 failed'])
+})
+
+test('a run for a release gives no faults to an operation that fails without them', async () => {
+  const release = { seed: 'one', operations: ['restart', 'down'], isWanted: () => true }
+  const outcomes = await runRelease(release, twoLabs({ 'down · none': 2 }))
+  expect(outcomes.map(({ trial }) => trial.operation)).toEqual(['restart', 'down', 'restart', 'restart'])
 })

@@ -18,15 +18,16 @@ test('the usual run has a chain of kills for each operation, the long ones first
   for (const name of faultNames) expect(trials.filter(({ fault }) => fault === name).length, name).toBeGreaterThan(1)
 })
 
-test('before a release, the controller is killed at every event, and every other fault happens once', () => {
-  const trials = releaseTrials('restart', 4, 'program')
-  expect(trials.filter(({ fault }) => fault === 'kill').map(({ event }) => event)).toEqual([1, 2, 3, 4])
-  const others = trials.filter(({ fault }) => fault !== 'kill')
-  expect(others.map(({ fault }) => fault)).toEqual(faultNames.slice(1))
-  for (const { event } of others) expect(event).toBeOneOf([1, 2, 3, 4])
+test('before a release, each operation gets two of the faults that usually hit only a few', () => {
+  const trials = operations.flatMap((each) => releaseTrials(nameOf(each), 4, '1.0.0'))
+  expect(new Set(trials.map(({ operation, fault }) => operation + fault)).size).toBe(2 * operations.length)
+  expect(new Set(trials.map(({ fault }) => fault))).toEqual(
+    new Set(['Ctrl-C', 'ssh reset', 'frozen', 'peers cut off', 'disk full', 'no sudo']),
+  )
+  expect(new Set(trials.map(({ event }) => event))).toEqual(new Set([1, 2, 3, 4]))
 })
 
-test('the same program gets the same events, and another program gets others', () => {
+test('the same version gets the same trials, and another version gets others', () => {
   expect(releaseTrials('restart', 100, 'one')).toEqual(releaseTrials('restart', 100, 'one'))
   expect(releaseTrials('restart', 100, 'one')).not.toEqual(releaseTrials('restart', 100, 'another'))
 })
