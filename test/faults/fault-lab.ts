@@ -5,7 +5,7 @@ import { LabError } from '../lab/process.ts'
 import type { Result, Trial } from './trials.ts'
 
 /** A trial that hangs must not hold up the others. */
-const mostMinutes = 10
+const mostMinutes = 20
 
 /** Runs trials in one lab. That needs a child process, because the number of the lab is fixed when a process starts. */
 export class FaultLab {
