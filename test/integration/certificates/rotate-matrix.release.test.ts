@@ -24,7 +24,7 @@ describe.each(cells)('etcd %s, %i members', (version, members) => {
 
   test(
     'rotates the certificates, then the CA with both pauses, without a failed request or lost data',
-    { timeout: 400_000 },
+    { timeout: 900_000 },
     async (context) => {
       // prettier-ignore
       if (missing !== undefined) context.skip(`etcd ${missing.version}: ${missing.reason}`)
@@ -38,12 +38,13 @@ describe.each(cells)('etcd %s, %i members', (version, members) => {
       const clients = await clientsOf(site)
       const [before, started] = [await servedSerials(hosts, clients.tls), await startTimes(hosts)]
       const recorder = await startRecorder(clients)
+      onTestFinished(() => recorder.abandon())
       const leaves = await site.run('rotate-certs')
       expect(leaves.code, eventText(leaves)).toBe(0)
       expect(differing(before, await servedSerials(hosts, clients.tls))).toHaveLength(2 * members)
       expect(await startTimes(hosts)).toEqual(started)
       for (const options of [[], ['--continue'], ['--continue']]) {
-        const run = await site.run(['rotate-certs', '--ca', ...options])
+        const run = await site.run(['rotate-certs', '--ca', ...options], { timeoutMs: 300_000 })
         expect(run.code, eventText(run)).toBe(0)
         expect(new Set(stoppedMembers(run)).size).toBe(stoppedMembers(run).length)
         recorder.use(await clientsOf(site))

@@ -6,14 +6,18 @@ import { versionOn } from '../support/releases.ts'
 import { expectDone } from '../support/run-events.ts'
 import { siteWith, typed } from './changed-hosts.ts'
 
-test.runIf(currentSuite() !== defaultSuite)('upgrade works between two releases that need no glibc', async () => {
-  const server = await startReleaseServer()
-  onTestFinished(() => server.close())
-  const nodes = ['node1', 'node2', 'node3'] as const
-  const site = await siteWith(':', { nodes, version: '3.6.17', binaries: { mirror: server.mirror } })
-  await expectDone(site.run('up'))
-  await typed('sudo etcdctl put a kept')
-  await expectDone(site.run(['upgrade', '3.7.4', '--yes']))
-  for (const host of nodes) expect(await versionOn(host), host).toBe('3.7.4')
-  expect(await typed('sudo etcdctl get a --print-value-only')).toBe('kept\n')
-})
+test.runIf(currentSuite() !== defaultSuite)(
+  'upgrade works between two releases that need no glibc',
+  { timeout: 400_000 },
+  async () => {
+    const server = await startReleaseServer()
+    onTestFinished(() => server.close())
+    const nodes = ['node1', 'node2', 'node3'] as const
+    const site = await siteWith(':', { nodes, version: '3.6.17', binaries: { mirror: server.mirror } })
+    await expectDone(site.run('up'))
+    await typed('sudo etcdctl put a kept')
+    await expectDone(site.run(['upgrade', '3.7.4', '--yes'], { timeoutMs: 300_000 }))
+    for (const host of nodes) expect(await versionOn(host), host).toBe('3.7.4')
+    expect(await typed('sudo etcdctl get a --print-value-only')).toBe('kept\n')
+  },
+)

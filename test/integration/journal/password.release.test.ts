@@ -52,7 +52,7 @@ test(
     await run('up')
     expect(
       await hostOutput('node1', 'ls /etc/etcd-backup /etc/systemd/system /etc/systemd/system/timers.target.wants'),
-    ).not.toContain('-journal.')
+    ).not.toMatch(/-(journal|backlog)\./)
     expect(await hostOutput('node1', 'systemctl is-active etcd-backup.timer; ls /etc/etcd-backup')).toMatch(
       /^active\njob.sh\nsecrets\nsettings\n$/,
     )

@@ -35,7 +35,7 @@ beforeAll(async () => {
       clients: { app: { cn: 'app', deliver: { to: ['node1'], directory: '/etc/app' } } },
     },
   })
-}, 120_000)
+})
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
 test('on a timer, a writer runs through five renewals and a defragmentation', { timeout: 900_000 }, async () => {
@@ -114,7 +114,8 @@ test('with shared state, another user renews from a checkout without pki/', { ti
   const delivered = (): Promise<string> => hostOutput('node1', 'cat /etc/app/app.crt')
   const before = await delivered()
   const job = `rm -rf /srv/job; cp -a . /srv/job; cd /srv/job; rm -rf pki .etcd-deploy; ${asUser} etcd-deploy maintain --every 30s`
-  for (let runs = 0; runs < 20 && (await delivered()) === before; runs++) await done(job)
+  const deadline = Date.now() + 150_000
+  while (Date.now() < deadline && (await delivered()) === before) await done(job)
   expect(await delivered()).not.toBe(before)
   expect((await done(`${asUser} etcd-deploy plan --detailed-exitcode`)).stderr).toMatch(/fetched/)
 })

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder, type Recorder } from '../../instruments/recorder.ts'
@@ -34,6 +34,7 @@ describe.each(versions.map((version) => ({ version })))(
     })
 
     test('the cluster grows from 1 to 5 members and shrinks to 3, and running, wiped and dead members are replaced without losing a write', async () => {
+      onTestFinished(() => recorder.abandon())
       for (const joining of [
         ['node2', 'node3'],
         ['node4', 'node5'],
