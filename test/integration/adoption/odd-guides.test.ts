@@ -6,6 +6,6 @@ testAdoptions([
   { kind: 'cfssl', members: 1 },
   { kind: 'usr-local-etcd', members: 1, changesAccess: true },
   // The peer URL of this member differs from the inventory until the conversion gives it TLS.
-  { kind: 'k3s', members: 'always one', isReverted: true, changesAccess: true, listCode: 4 },
+  { kind: 'k3s', members: 1, isReverted: true, changesAccess: true, listCode: 4 },
   { kind: 'static-and-discovery', members: 1 },
 ])

@@ -9,7 +9,7 @@ import { run as runProgram } from '../../lab/process.ts'
 import { eventsOf, eventText, expectDone, problemText, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { tlsOf } from '../support/store.ts'
-import { cases } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 import { putByCertificate, putByToken, tokenOf } from './clients.ts'
 
 const [first, second] = [`it's a "$HOME" \\n ü`, 'second-Pa55word']
@@ -117,20 +117,23 @@ describe.each(cases(['3.6.17'], ['3.4.23', '3.5.30', '3.7.4']))('a new cluster o
   })
 })
 
-test('without client certificates, the password of root is set and changed like the others', async () => {
-  await labReset(['node1'])
-  const root = { password: { env: 'ROOT_PASSWORD' } }
-  const site = await newSite({ nodes: ['node1'], tls: { mode: 'server' }, auth: { root } })
-  try {
-    await expectDone(site.run('up', { env: { ROOT_PASSWORD: first } }))
-    await expectDone(site.run('up', { env: { ROOT_PASSWORD: second } }))
-    const { ca } = await tlsOf(site, 'admin')
-    expect(await tokenOf('node1', { ca }, 'root', second)).toEqual(expect.any(String))
-    await expectDone(site.run('status'))
-    await expectDone(site.run(['auth disable', '--yes']))
-    await expectDone(site.run(['auth enable', '--yes'], { env: { ROOT_PASSWORD: first } }))
-    expect(await tokenOf('node1', { ca }, 'root', first)).toEqual(expect.any(String))
-  } finally {
-    site.remove()
-  }
-})
+test.skipIf(isReleaseRun)(
+  'without client certificates, the password of root is set and changed like the others',
+  async () => {
+    await labReset(['node1'])
+    const root = { password: { env: 'ROOT_PASSWORD' } }
+    const site = await newSite({ nodes: ['node1'], tls: { mode: 'server' }, auth: { root } })
+    try {
+      await expectDone(site.run('up', { env: { ROOT_PASSWORD: first } }))
+      await expectDone(site.run('up', { env: { ROOT_PASSWORD: second } }))
+      const { ca } = await tlsOf(site, 'admin')
+      expect(await tokenOf('node1', { ca }, 'root', second)).toEqual(expect.any(String))
+      await expectDone(site.run('status'))
+      await expectDone(site.run(['auth disable', '--yes']))
+      await expectDone(site.run(['auth enable', '--yes'], { env: { ROOT_PASSWORD: first } }))
+      expect(await tokenOf('node1', { ca }, 'root', first)).toEqual(expect.any(String))
+    } finally {
+      site.remove()
+    }
+  },
+)

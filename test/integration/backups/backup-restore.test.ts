@@ -13,9 +13,9 @@ import { stopTimer, warningsOf } from '../support/backups.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone, notesOf, problemText } from '../support/run-events.ts'
 import { newSite } from '../support/site.ts'
-import { cases } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 
-test(
+test.skipIf(isReleaseRun)(
   'after down, the newest backup of the chosen cluster is tested, fetched and restored',
   { timeout: 400_000 },
   async () => {

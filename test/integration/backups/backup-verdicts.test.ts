@@ -10,7 +10,7 @@ import { gatewayOf } from '../support/gateway.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone, notesOf, problemText } from '../support/run-events.ts'
 import type { Site, SiteOptions } from '../support/site.ts'
-import { cases } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 
 const versions = cases(['3.6.17'], ['3.3.25', '3.4.23', '3.5.30', '3.7.4'])
 
@@ -63,7 +63,7 @@ async function expectV2KeysNamed(site: Site): Promise<void> {
   expect((await listedBackups(site))[0]).toMatchObject({ lacksV2Keys: true })
 }
 
-test(
+test.skipIf(isReleaseRun)(
   'the test tells a bad file from a host that cannot test, which blocks no restore',
   { timeout: 240_000 },
   async () => {
@@ -108,7 +108,7 @@ test(
   },
 )
 
-test('a copy in /var/tmp stays, and a test without a hash is repeated', async () => {
+test.skipIf(isReleaseRun)('a copy in /var/tmp stays, and a test without a hash is repeated', async () => {
   const site = await clusterWithData({ backup: { every: '6h', copyWith: ['cp', '{file}', '/var/tmp/{name}'] } })
   await expectSaved('node1')
   expect(await hostOutput('node1', 'rm -v /var/tmp/test-*.db')).toContain('node1.db')

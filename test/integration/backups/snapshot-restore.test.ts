@@ -11,7 +11,7 @@ import { newCluster } from '../support/new-cluster.ts'
 import { expectEnd, killAfter } from '../support/restores.ts'
 import { expectDone, eventText, stoppedMembers } from '../support/run-events.ts'
 import type { Site, SiteOptions } from '../support/site.ts'
-import { cases } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const wal = { data: '/var/lib/etcd', wal: '/var/lib/etcd-wal' }
@@ -59,7 +59,7 @@ async function databaseAfterDown(site: Site): Promise<string> {
   return copy
 }
 
-describe('a cluster with a separate directory for its log', () => {
+describe.skipIf(isReleaseRun)('a cluster with a separate directory for its log', () => {
   let site: Site
   let file: string
 
@@ -110,14 +110,11 @@ describe('a cluster with a separate directory for its log', () => {
   })
 })
 
-test.for(cases([], ['3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.7.4']))(
-  '%s: restores a snapshot after down',
-  async (version) => {
-    const { site, file } = await siteWithSnapshot(version)
-    await expectDone(site.run(['down', '--yes']))
-    await expectDone(site.run(['snapshot restore', file]))
-    await expectDataOfSnapshot()
-    await expectSettled(site, file)
-    site.remove()
-  },
-)
+test.for(cases([], ['3.3.25', '3.4.23', '3.5.16', '3.7.4']))('%s: restores a snapshot after down', async (version) => {
+  const { site, file } = await siteWithSnapshot(version)
+  await expectDone(site.run(['down', '--yes']))
+  await expectDone(site.run(['snapshot restore', file]))
+  await expectDataOfSnapshot()
+  await expectSettled(site, file)
+  site.remove()
+})

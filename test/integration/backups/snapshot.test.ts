@@ -14,7 +14,7 @@ import { prepareReleases } from '../../lab/releases/prepare.ts'
 import { leadership } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { cases } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 
@@ -43,7 +43,7 @@ async function expectNothingLeft(site: Site): Promise<void> {
   }
 }
 
-describe('three members', () => {
+describe.skipIf(isReleaseRun)('three members', () => {
   let site: Site
 
   beforeAll(async () => {

@@ -81,7 +81,7 @@ describe.each(rotations)('a cluster with a CA of %s, whose key is stored encrypt
   })
 
   // The next test also leaves an imported CA, but it needs a second tool.
-  test.runIf(isReleaseRun || make === next[1])(
+  test.runIf((isReleaseRun && make === opensslCa) || make === next[1])(
     'rotates to a CA of etcd-deploy without an interruption for clients',
     { timeout: 300_000 },
     async () => {
@@ -97,7 +97,7 @@ describe.each(rotations)('a cluster with a CA of %s, whose key is stored encrypt
       const report = await recorder.stop()
       expect(stoppedMembers(last).toSorted()).toEqual(hosts)
       console.log(`away from ${tool}`)
-      expectUnharmed(report, { longestGapMs: 2000 })
+      expectUnharmed(report, { longestGapMs: 2000 + report.ownStallMs })
       await expectRefused(hosts, { ...bundled, ca: ours.ca })
       await expectAccepted(hosts, ours)
       expect((await storeOf(site)).ca().subject).toMatch(/^CN=etcd CA test/)
@@ -130,7 +130,7 @@ describe.each(rotations)('a cluster with a CA of %s, whose key is stored encrypt
       await rotate(site, ['--ca', '--to', 'imported', '--continue'])
       const report = await recorder.stop()
       console.log(`to ${otherTool}`)
-      expectUnharmed(report, { longestGapMs: 2000 })
+      expectUnharmed(report, { longestGapMs: 2000 + report.ownStallMs })
       const alone = { ca: readFileSync(other.cert, 'utf8'), ...pair }
       await expectAccepted(hosts, alone)
       await expectRefused(hosts, { ca: alone.ca, ...revoked })

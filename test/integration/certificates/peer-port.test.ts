@@ -9,7 +9,7 @@ import { admittingAtPeerPort } from '../support/peer-port.ts'
 import { eventText, expectDone, notesOf, stoppedMembers, summaryOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 import { tlsOf } from '../support/store.ts'
-import { cases } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const tls = { clients: { app: { cn: 'app' } } }
@@ -48,7 +48,7 @@ describe.each(cases(['3.4.23'], ['3.5.30', '3.6.17', '3.7.4']))(
   },
 )
 
-test('a new cluster with auth admits only members from the start', async () => {
+test.skipIf(isReleaseRun)('a new cluster with auth admits only members from the start', async () => {
   const site = await newCluster(['node1'], { tls, auth: { roles: { app: {} }, users: { app: { roles: ['app'] } } } })
   try {
     expect(await admittingAtPeerPort(['node1'], await tlsOf(site, 'app'))).toEqual([])

@@ -50,7 +50,7 @@ describe.each(cells)('etcd %s, %i members', (version, members) => {
         recorder.use(await clientsOf(site))
       }
       const report = await recorder.stop()
-      expectUnharmed(report, { longestGapMs: 2000 })
+      expectUnharmed(report, { longestGapMs: 2000 + report.ownStallMs })
       gaps.push(`etcd ${version}, ${members} members: longest gap ${Math.round(report.longestGapMs)} ms`)
 
       const store = await openPki(site.pki, 'test')

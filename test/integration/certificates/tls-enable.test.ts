@@ -6,14 +6,13 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder, type Clients } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
-import { wantedReleases } from '../../lab/releases/versions.ts'
 import { clientsOf } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { eventsOf, summaryOf, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
-const otherVersions = wantedReleases.map((each): string => each.version).filter((each) => each !== '3.6.17')
+const otherVersions = ['3.3.25', '3.4.23', '3.5.16', '3.7.4']
 
 describe.each(cases(['3.6.17'], otherVersions))('etcd %s', (version) => {
   const hosts: NodeName[] =
@@ -100,7 +99,7 @@ describe.each(cases(['3.6.17'], otherVersions))('etcd %s', (version) => {
 
   test('--continue: clients with https lose nothing, and http is rejected', { timeout: 300_000 }, async () => {
     const recorder = await startRecorder(await clientsOf(site))
-    const run = await site.run(['tls enable', '--continue'])
+    const run = await site.run(['tls enable', '--continue'], { timeoutMs: 280_000 })
     const report = await recorder.stop()
     expect(run.code, run.stdout + run.stderr).toBe(0)
     expectUnharmed(report)

@@ -10,7 +10,7 @@ import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { expectReported, eventsOf, expectDone, problemsOf, summaryOf, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { cases } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 
@@ -54,37 +54,43 @@ test.each(
   expect(summaryOf(await site.run('up')).changed).toEqual([])
 })
 
-test('Ctrl-C while members start leaves no temporary files, and the same command resumes', async () => {
-  const site = await siteFor()
-  const run = await site.run('up', { killAt: lastBeforeStart + 1, signal: 'SIGINT' })
-  expect(run.code).toBe(130)
-  expect(problemText(run)).toMatch(/interrupted[^]*run the same command again/)
-  expectReported('Ctrl-C', run)
-  await expectDone(site.run('up'))
-  await expectHealthy('node1')
-})
+test.skipIf(isReleaseRun)(
+  'Ctrl-C while members start leaves no temporary files, and the same command resumes',
+  async () => {
+    const site = await siteFor()
+    const run = await site.run('up', { killAt: lastBeforeStart + 1, signal: 'SIGINT' })
+    expect(run.code).toBe(130)
+    expect(problemText(run)).toMatch(/interrupted[^]*run the same command again/)
+    expectReported('Ctrl-C', run)
+    await expectDone(site.run('up'))
+    await expectHealthy('node1')
+  },
+)
 
-test('if a peer port is blocked while members start, up names the member that it waits for, and succeeds', async () => {
-  const site = await siteFor()
-  const running = site.run('up')
-  // By now preflight has ended, and the binaries are being sent.
-  await untilFileOn('node3', '/opt/etcd/bin')
-  await cutPort('node3', 2380, 'both')
-  await hostOutput('node1', `timeout 90 sh -c 'until systemctl is-active etcd; do sleep 0.2; done'`)
-  // node3 has time to report its state.
-  await sleep(6000)
-  await healPorts('node3')
-  const run = await running
-  expect(run.code, run.stdout).toBe(0)
-  const states = eventsOf(run, 'progress').filter(({ state }) => state !== undefined)
-  const last = (host: string) => states.findLast((event) => event.host === host && event.state !== 'healthy')?.state
-  expect(last('node3')).toBe('waiting for peers')
-  const order = states.filter(({ state }) => state === 'healthy').map(({ host }) => host)
-  expect(order.at(-1)).toBe('node3')
-  await expectHealthy('node3')
-})
+test.skipIf(isReleaseRun)(
+  'if a peer port is blocked while members start, up names the member that it waits for, and succeeds',
+  async () => {
+    const site = await siteFor()
+    const running = site.run('up')
+    // By now preflight has ended, and the binaries are being sent.
+    await untilFileOn('node3', '/opt/etcd/bin')
+    await cutPort('node3', 2380, 'both')
+    await hostOutput('node1', `timeout 90 sh -c 'until systemctl is-active etcd; do sleep 0.2; done'`)
+    // node3 has time to report its state.
+    await sleep(6000)
+    await healPorts('node3')
+    const run = await running
+    expect(run.code, run.stdout).toBe(0)
+    const states = eventsOf(run, 'progress').filter(({ state }) => state !== undefined)
+    const last = (host: string) => states.findLast((event) => event.host === host && event.state !== 'healthy')?.state
+    expect(last('node3')).toBe('waiting for peers')
+    const order = states.filter(({ state }) => state === 'healthy').map(({ host }) => host)
+    expect(order.at(-1)).toBe('node3')
+    await expectHealthy('node3')
+  },
+)
 
-describe('from new hosts to a cluster that survives a boot', () => {
+describe.skipIf(isReleaseRun)('from new hosts to a cluster that survives a boot', () => {
   let site: Site
 
   beforeAll(async () => {

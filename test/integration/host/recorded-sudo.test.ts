@@ -8,7 +8,7 @@ import type { FilePut } from '#host/host.ts'
 import { hostOutput, labReset, onHost, type HostName } from '../../lab/lab.ts'
 import { expectDone } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { cases } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 import { logIn, runOptions, target } from './lab-hosts.ts'
 
 const users = ['deploy', 'ops'] as const
@@ -77,7 +77,7 @@ function leftOf(user: string): Promise<string> {
   )
 }
 
-describe.each(users)('content beside the sudo of %s', (user) => {
+describe.skipIf(isReleaseRun).each(users)('content beside the sudo of %s', (user) => {
   it.each([
     ['ssh2', ''],
     ['ssh2', ', use_pty'],

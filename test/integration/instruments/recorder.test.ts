@@ -9,7 +9,7 @@ import { startLoopbackCluster } from '../../instruments/loopback-cluster.ts'
 import type { LoopbackCluster } from '../../instruments/loopback-cluster.ts'
 import { reportLine, startRecorder } from '../../instruments/recorder.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
-import { cases } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 
 const { ready } = await prepareReleases()
 const tarballOf = (wanted: string): string => ready.find(({ version }) => version === wanted)?.tarball ?? ''
@@ -55,25 +55,28 @@ test.each(kinds)(
   },
 )
 
-test('the recorder detects the loss if two of three members start again without their data', async () => {
-  cluster = await startLoopbackCluster(tarballOf('3.6.17'))
-  const { endpoints, kill, wipe, start } = cluster
-  const recorder = await startRecorder({ endpoints })
-  await sleep(500)
-  await Promise.all(endpoints.map(({ name }) => kill(name)))
-  // The same token results in the same cluster and member IDs, so etcd itself notices nothing.
-  for (const name of ['node1', 'node2']) {
-    wipe(name)
-    start(name)
-  }
-  await untilAnswers(endpoints[0]?.url ?? '')
-  await sleep(500)
-  const report = await recorder.stop({ members: ['node1', 'node2'] })
-  console.log(reportLine(report))
-  expect(report.lost).toBeGreaterThan(0)
-  expect(report.wentBack).toBeGreaterThan(0)
-  expect(() => expectUnharmed(report)).toThrow(/lost: .*: node1 has nothing, node2 has nothing/)
-})
+test.skipIf(isReleaseRun)(
+  'the recorder detects the loss if two of three members start again without their data',
+  async () => {
+    cluster = await startLoopbackCluster(tarballOf('3.6.17'))
+    const { endpoints, kill, wipe, start } = cluster
+    const recorder = await startRecorder({ endpoints })
+    await sleep(500)
+    await Promise.all(endpoints.map(({ name }) => kill(name)))
+    // The same token results in the same cluster and member IDs, so etcd itself notices nothing.
+    for (const name of ['node1', 'node2']) {
+      wipe(name)
+      start(name)
+    }
+    await untilAnswers(endpoints[0]?.url ?? '')
+    await sleep(500)
+    const report = await recorder.stop({ members: ['node1', 'node2'] })
+    console.log(reportLine(report))
+    expect(report.lost).toBeGreaterThan(0)
+    expect(report.wentBack).toBeGreaterThan(0)
+    expect(() => expectUnharmed(report)).toThrow(/lost: .*: node1 has nothing, node2 has nothing/)
+  },
+)
 
 async function untilAnswers(url: string, tls?: Tls): Promise<void> {
   const api = etcdApi(url, tls)

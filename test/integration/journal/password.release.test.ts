@@ -36,7 +36,8 @@ test(
     }
     await save("etcdctl put kept yes --lease=$(etcdctl lease grant 3000 | cut -d ' ' -f 2)")
     const at = new Date().toISOString()
-    await save('etcdctl del kept')
+    // Only the journal knows the TTL after this.
+    await save('etcdctl lease revoke $(etcdctl lease list | tail -n 1)')
     const copies = join(site.folder, 'copies')
     mkdirSync(copies)
     execFileSync('tar', ['-xzC', copies], {

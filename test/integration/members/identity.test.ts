@@ -2,14 +2,13 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
-import { wantedReleases } from '../../lab/releases/versions.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone, eventText, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { cases } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 
-const otherVersions = wantedReleases.map((each): string => each.version).filter((each) => each !== '3.6.17')
+const otherVersions = ['3.3.25', '3.4.23', '3.5.16', '3.7.4']
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site
 
@@ -28,7 +27,7 @@ function expectRefused(run: Run, ...words: string[]): void {
   for (const word of words) expect(problemText(run)).toContain(word)
 }
 
-describe('the inventory gives node1 the address of node3', () => {
+describe.skipIf(isReleaseRun)('the inventory gives node1 the address of node3', () => {
   beforeAll(async () => {
     await labReset([...hosts, 'node4'])
     site = await newSite({ nodes: hosts })

@@ -13,7 +13,7 @@ import { damage, expectRepaired, rightValue, untilCorrupt, writeRightValue } fro
 import { newCluster } from '../support/new-cluster.ts'
 import { eventText, expectDone, notesOf, problemText } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
-import { cases } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const long = { timeout: 600_000 }
@@ -72,7 +72,7 @@ for (const version of cases(['3.6.17'], ['3.4.23', '3.5.30', '3.7.4']))
     expect(await deepStatus()).toMatchObject({ alarms: [], operation: null, integrity: { verdict: 'equal' } })
   })
 
-test('without a majority, the user chooses the data', long, async () => {
+test.skipIf(isReleaseRun)('without a majority, the user chooses the data', long, async () => {
   site = await newCluster(hosts, { version: '3.5.16' })
   await writeRightValue()
   await compactAll()
@@ -90,7 +90,7 @@ test('without a majority, the user chooses the data', long, async () => {
   await expectRepaired(hosts)
 })
 
-test('with the settings of init, a damaged member does not start', long, async () => {
+test.skipIf(isReleaseRun)('with the settings of init, a damaged member does not start', long, async () => {
   site = await newCluster(hosts, { settings: initialSettings('3.6.17') })
   const recorder = await startRecorder({ writers: 2, rate: 0.1, ...(await clientsOf(site)) })
   const whileWriting = await deepStatus()

@@ -4,13 +4,12 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder, type Recorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, killHost, labHost, labReset, nodes, onHost, type NodeName } from '../../lab/lab.ts'
-import { wantedReleases } from '../../lab/releases/versions.ts'
 import { clientsAt, expectHealthy } from '../support/cluster.ts'
 import { expectDone, summaryOf, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 
-const versions = wantedReleases.map((each): string => each.version)
+const versions = ['3.3.25', '3.4.23', '3.5.16', '3.5.36', '3.7.4']
 const megabytes = 200
 const hosts = nodes.slice(0, 5)
 

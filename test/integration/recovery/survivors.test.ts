@@ -9,7 +9,7 @@ import { hideHosts, nodesInFile, untilLeaderless } from '../support/lost-hosts.t
 import { eventText, expectDone, notesOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
-import { cases } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 import {
   clusterOn,
   database,
@@ -25,7 +25,7 @@ import {
   writerOn,
 } from './lost-quorum.ts'
 
-test(
+test.skipIf(isReleaseRun)(
   'of two survivors the higher revision wins, not the higher term, and a new host starts with them',
   long,
   async () => {
@@ -67,7 +67,7 @@ test(
   },
 )
 
-test(
+test.skipIf(isReleaseRun)(
   'a majority that serves beyond a broken network loses no write, and a crashed survivor applies its log first',
   long,
   async () => {

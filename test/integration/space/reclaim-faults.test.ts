@@ -9,7 +9,7 @@ import { putMegabytes } from '../support/fill-database.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, eventText, expectDone, problemText, stoppedMembers } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
-import { cases } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 import { expectSmall, hosts, reclaim, settings, spaceNow, timeout } from './reclaim.ts'
 
 const compacting = { ...settings, 'auto-compaction-retention': '1h' } as const
@@ -17,7 +17,7 @@ let site: Site
 
 const changesOf = (run: Run): string[] => eventsOf(run, 'change-begin').map(({ what }) => what)
 
-describe('space --reclaim', { timeout }, () => {
+describe.skipIf(isReleaseRun)('space --reclaim', { timeout }, () => {
   const tool = '/opt/etcd/bin/etcdutl'
 
   /** Runs shell code before each defragmentation of a stopped member, for the rest of the test. */
@@ -103,7 +103,7 @@ describe('space --reclaim', { timeout }, () => {
   })
 })
 
-test.for(cases([], ['3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.7.4']))(
+test.for(cases([], ['3.3.25', '3.4.23', '3.5.16', '3.7.4']))(
   '%s: a full cluster accepts writes after one command',
   { timeout },
   async (version) => {

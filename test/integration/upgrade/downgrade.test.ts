@@ -10,7 +10,7 @@ import { newCluster } from '../support/new-cluster.ts'
 import { changeRelease, statusOn, versionOn } from '../support/releases.ts'
 import { eventsOf, eventText, expectDone, notesOf, problemText, stoppedMembers } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
-import { cases } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const long = { timeout: 900_000 }
@@ -39,7 +39,7 @@ function environmentOn(host: NodeName): Promise<string> {
   return hostOutput(host, 'cat /etc/etcd/etcd.env')
 }
 
-test('a serving cluster goes from 3.7 to 3.6 and at once to 3.5', long, async () => {
+test.skipIf(isReleaseRun)('a serving cluster goes from 3.7 to 3.6 and at once to 3.5', long, async () => {
   await begunWith('3.7.4')
   expect(await refusalOf('3.5.30')).toMatch(/^exit 3: [^]*first downgrade to a release of 3\.6/)
   site.edit({ settings: { 'feature-gates': { PriorityRequest: true } } })
@@ -86,21 +86,28 @@ for (const { from, to } of cancelled)
     }
   })
 
-test('3.4 is left only without auth, and the refusal to return names a snapshot that restores it', long, async () => {
-  await begunWith('3.4.23', ['node1'])
-  await hostOutput('node1', 'etcdctl put written before')
-  await hostOutput('node1', 'etcdctl user add root:secret && etcdctl user grant-role root root && etcdctl auth enable')
-  expect(await refusalOf('3.5.16', '--allow-downtime')).toMatch(/^exit 3: [^]*etcdctl auth disable/)
-  await hostOutput('node1', 'etcdctl auth disable')
-  const upgraded = await site.run(['upgrade', '3.5.16', '--yes', '--allow-downtime'])
-  expect(upgraded.code, eventText(upgraded)).toBe(0)
-  const [, file = 'no snapshot'] = /snapshot saved: (\S+)/.exec(notesOf(upgraded)) ?? []
-  await hostOutput('node1', 'etcdctl put written after')
-  const refusal = await refusalOf('3.4.23')
-  expect(refusal).toMatch(/^exit 3: /)
-  expect(refusal).toContain(`etcd-deploy snapshot restore --replace ${file}`)
-  site.edit({ version: '3.4.23' })
-  await expectDone(site.run(['snapshot restore', '--replace', file, '--yes']))
-  expect(await versionOn('node1')).toBe('3.4.23')
-  expect(await hostOutput('node1', 'etcdctl get written --print-value-only')).toBe('before\n')
-})
+test.skipIf(isReleaseRun)(
+  '3.4 is left only without auth, and the refusal to return names a snapshot that restores it',
+  long,
+  async () => {
+    await begunWith('3.4.23', ['node1'])
+    await hostOutput('node1', 'etcdctl put written before')
+    await hostOutput(
+      'node1',
+      'etcdctl user add root:secret && etcdctl user grant-role root root && etcdctl auth enable',
+    )
+    expect(await refusalOf('3.5.16', '--allow-downtime')).toMatch(/^exit 3: [^]*etcdctl auth disable/)
+    await hostOutput('node1', 'etcdctl auth disable')
+    const upgraded = await site.run(['upgrade', '3.5.16', '--yes', '--allow-downtime'])
+    expect(upgraded.code, eventText(upgraded)).toBe(0)
+    const [, file = 'no snapshot'] = /snapshot saved: (\S+)/.exec(notesOf(upgraded)) ?? []
+    await hostOutput('node1', 'etcdctl put written after')
+    const refusal = await refusalOf('3.4.23')
+    expect(refusal).toMatch(/^exit 3: /)
+    expect(refusal).toContain(`etcd-deploy snapshot restore --replace ${file}`)
+    site.edit({ version: '3.4.23' })
+    await expectDone(site.run(['snapshot restore', '--replace', file, '--yes']))
+    expect(await versionOn('node1')).toBe('3.4.23')
+    expect(await hostOutput('node1', 'etcdctl get written --print-value-only')).toBe('before\n')
+  },
+)
