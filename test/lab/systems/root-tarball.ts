@@ -27,8 +27,9 @@ export async function rootTarball(system: System): Promise<string> {
   await needProgram('mmdebstrap', 'mmdebstrap')
   await mkdir(folders.base, { recursive: true })
   const mirror = await debianMirror()
+  // The index of sid expires after a week, and a mirror may be older. Its signature is still checked.
   const sources = [suite, ...(fromSid ? ['sid'] : [])].map(
-    (each) => `deb [signed-by=${debianKeyring}] ${mirror} ${each} main`,
+    (each) => `deb [signed-by=${debianKeyring} check-valid-until=no] ${mirror} ${each} main`,
   )
   const install = `apt-get install -y --no-install-recommends -t sid ${fromSid?.join(' ')}`
   const hooks = [
