@@ -60,7 +60,7 @@ function unusable({ copyWith }: Backup, { host, backups }: ListedHost, clusterId
   return problems
 }
 
-/** An operation goes on without a secret that it cannot read. `status` reads none, so this is not among the drift. */
+/** An operation continues without a secret that it cannot read. `status` reads none, so this is not among the drift. */
 function missingSecrets({ cluster, observed }: StatusFacts): Problem[] {
   const at = jobLayoutOf(cluster)
   return reachedHosts(observed).flatMap(([host, { files }]) => {
