@@ -62,7 +62,8 @@ const knownRefusals: (Refusal & { pattern: RegExp })[] = [
     next: `add this as the last line with visudo on the host: ${rule}`,
   },
   {
-    pattern: /incorrect password|Sorry, try again/,
+    // The last text is from sudo-rs
+    pattern: /incorrect password|Sorry, try again|incorrect authentication attempt/,
     code: 'sudo-password-wrong',
     message: 'sudo refused the password',
     next: 'correct ssh.sudo.password',

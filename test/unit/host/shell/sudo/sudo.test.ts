@@ -72,6 +72,11 @@ it('names the account whose password sudo wants', async () => {
   })
 })
 
+it.each(['sudo: 1 incorrect password attempt', 'sudo: maximum 1 incorrect authentication attempts'])(
+  'a sudo that allows one try has refused the password if it says: %s',
+  (output) => expect(sudoRefusal(attempt, { kind: 'exit', code: 1 }, output).code).toBe('sudo-password-wrong'),
+)
+
 it('the list of rules shows that sudo asks for a password because it allows no shell', () => {
   const error = sudoRefusal(attempt, { kind: 'exit', code: 1 }, 'sudo: a password is required')
   const rules =
