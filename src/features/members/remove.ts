@@ -12,6 +12,7 @@ import { observeAfterElection } from '#observe/after-election.ts'
 import { isRemoved, memberList } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import type { Left } from '#pki/state.ts'
+import { membersWithoutData } from '#preflight/data/missing.ts'
 import { checkUnfinished } from '#preflight/unfinished.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
 import { notConfirmed } from '#session/confirm.ts'
@@ -129,11 +130,12 @@ async function planOf(
   const record = own ?? beginOperation({ name: operationName, args, finish }, suspended)
   const known = await knownOperation(record)
   const running = { ...known?.running, ...removing(target), withoutUnreachable: true } as const
+  const on = hostsToChange(session, target, observed)
   return {
     record,
     check: async () => {
       if (own === undefined || (wasClaimed === true && !isRemoved(target.id, observed)))
-        await refuseEarly(session, observed, { ...running, operation: operationName, recorded: record })
+        await refuseEarly(session, observed, { ...running, operation: operationName, recorded: record, on })
       return []
     },
     // While another operation is suspended, it decides the members' certificates, so `leadsTo` is not set.
@@ -147,7 +149,7 @@ async function planOf(
       return { ...edited, cluster: withoutNode(session.cluster, target.name) }
     },
     run: ({ cluster }, { intent, ...about }) =>
-      runStages({ ...session, cluster }, known?.stages ?? [], options, {
+      runStages({ ...session, cluster, on }, known?.stages ?? [], options, {
         ...running,
         ...about,
         intent: { ...intent, notOn: target.name, elsewhere: whole.connections },
@@ -158,6 +160,19 @@ async function planOf(
       reportEndpoints(emit, cluster)
     },
   }
+}
+
+/**
+ * Leaves out other members that have lost their data, as two of them would refuse each other's removal. Returns
+ * undefined for all hosts.
+ */
+function hostsToChange(
+  { cluster, connections }: Session,
+  target: RemovedMember,
+  observed: ObservedState,
+): Session['on'] {
+  const empty = membersWithoutData(cluster, observed).filter((name) => name !== target.name)
+  return empty.length === 0 ? undefined : new Set([...connections.keys()].filter((name) => !empty.includes(name)))
 }
 
 /** The edit of the inventory asks for confirmation. Without an edit, this function asks before the removal. */

@@ -1,14 +1,15 @@
 import { suggest } from '#base/suggest.ts'
 import { traitsOf } from '#engine/operation-traits.ts'
+import { finishCommand } from '#engine/operation.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { archivedDataOf } from '#observe/data/archived-data.ts'
-import { hasMemberData } from '#observe/data/member-data.ts'
-import { hasQuorum, isHealthy } from '#observe/members.ts'
+import { hasMemberData, hasWholeMember } from '#observe/data/member-data.ts'
+import { hasQuorum, isHealthy, memberOfNode } from '#observe/members.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
-import { unfinishedOperation } from '../unfinished.ts'
+import { abortLine, unfinishedOperation } from '../unfinished.ts'
 
 /**
  * Names an unmounted file system as the most likely cause, then an interrupted `down`. `waiting`: stopped members that
@@ -69,17 +70,31 @@ function ifLost(
     ...(waiting.length === 0
       ? []
       : [`start the other members first: ${suggest`${command} --on ${waiting.join(',')}`}`]),
-    `if the data is really lost: ${replacement(name, observed)} (starting a known member on an empty directory would corrupt the cluster)`,
+    `if the data is really lost: ${replacement(cluster, name, observed)} (starting a known member on an empty directory would corrupt the cluster)`,
   ]
 }
 
-/** An operation on all members refuses `member replace`, but cannot end with a member that has no data. */
-function replacement(name: NodeName, observed: ObservedState): string {
+/** An unfinished operation or a second member without data refuses `member replace`, but not `member remove`. */
+function replacement(cluster: Cluster, name: NodeName, observed: ObservedState): string {
+  const [replace, remove] = [suggest`member replace ${name}`, suggest`member remove ${name}`]
   const operation = unfinishedOperation(observed, undefined)
-  const { isSuspendable, formsNewCluster } = operation === undefined ? {} : traitsOf(operation)
-  if (operation === undefined || isSuspendable || formsNewCluster || 'node' in operation.args)
-    return suggest`member replace ${name}`
-  return `${suggest`member remove ${name}`}, then finish ${operation.name}, and add the member again`
+  if (operation === undefined || traitsOf(operation).isSuspendable === true) {
+    const isOneOfSeveral = membersWithoutData(cluster, observed).some((other) => other !== name)
+    return isOneOfSeveral ? `${remove}, and add the member again when the others are healthy` : replace
+  }
+  const { node } = operation.args
+  if (traitsOf(operation).formsNewCluster === true || node === name) return replace
+  if (node === undefined) return `${remove}, then finish ${operation.name}, and add the member again`
+  // If it is too late for `--abort`, its refusal names the command that ends the operation.
+  return `first end ${operation.name} with ${abortLine(operation) ?? finishCommand(operation)}, then ${replace}`
+}
+
+/** The stopped members in etcd's list whose hosts answer, but lack the data to start them. */
+export function membersWithoutData(cluster: Cluster, observed: ObservedState): NodeName[] {
+  return reachedHosts(observed)
+    .filter(([name, host]) => host.process === undefined && memberOfNode(cluster, name, observed) !== undefined)
+    .filter(([name, host]) => host.found === undefined && !hasWholeMember(clusterOn(cluster, name), host))
+    .map(([name]) => name)
 }
 
 function restoreDataOf(names: readonly NodeName[]): string[] {

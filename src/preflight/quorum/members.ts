@@ -37,7 +37,9 @@ export function checkQuorumToReplace(cluster: Cluster, name: NodeName, observed:
       ),
       name,
       'cannot be replaced now: it could be removed, but not added again',
-      [],
+      all.some((voter) => voter.name === name && voter.health !== 'healthy') && isReadOrLost(cluster, name, observed)
+        ? [`if they are lost too: ${suggest`member remove ${name}`}, and add it again after their replacement`]
+        : [],
     ),
   ].slice(0, 1)
 }

@@ -241,7 +241,7 @@ export async function openProvider(session: Session, change: ProviderWishes = {}
   return EtcdProvider.open(options, session.state)
 }
 
-export type ProviderWishes = ChangeRun & Pick<ProviderOptions, 'recorded'>
+export type ProviderWishes = ChangeRun & Pick<ProviderOptions, 'recorded' | 'on'>
 
 function clusterOf({ cluster, leaves, clusterDuring }: ProviderOptions): Cluster {
   const remaining = leaves === undefined ? cluster : withoutNode(cluster, leaves.name)

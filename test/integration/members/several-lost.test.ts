@@ -1,0 +1,51 @@
+import { afterAll, beforeAll, expect, test } from 'vitest'
+
+import { suggestionsOf } from '../../instruments/check-suggestions.ts'
+import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import { eventText, expectDone } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
+import { nodesOf } from './members.ts'
+
+const hosts: NodeName[] = ['node1', 'node2', 'node3', 'node4', 'node5']
+const timeout = 300_000
+let site: Site
+
+beforeAll(async () => {
+  await labReset(hosts)
+  site = await newSite({ nodes: hosts })
+  await expectDone(site.run('up'))
+  await hostOutput('node1', 'etcdctl put kept yes')
+})
+afterAll(() => site.remove())
+
+async function expectAdvice(line: string, advice: string): Promise<void> {
+  const refused = await site.run([...line.split(' '), '--yes'])
+  expect(refused.code, eventText(refused)).toBe(3)
+  const advised = suggestionsOf(refused.stdout).map((args) => args.join(' '))
+  expect(advised, eventText(refused)).toContainEqual(expect.stringContaining(advice))
+}
+
+async function expectRepair(removed: NodeName, replaced: NodeName): Promise<void> {
+  await expectDone(site.run(['member remove', removed, '--yes']))
+  expect(await hostOutput(replaced, 'ls -d /etc/etcd /var/lib/etcd 2>/dev/null || :')).toBe('')
+  await expectDone(site.run(['member replace', replaced, '--yes']))
+  await expectDone(site.run(['plan', '--detailed-exitcode']))
+  expect(await hostOutput(replaced, 'etcdctl get kept --consistency s --print-value-only')).toBe('yes\n')
+}
+
+test('the advice leads out if two of five hosts were reinstalled', { timeout }, async () => {
+  await labReset(['node4', 'node5'])
+  await expectAdvice('up', 'member remove node5')
+  await expectAdvice('member replace node5', 'member remove node')
+  await expectRepair('node5', 'node4')
+})
+
+test('the advice leads out of an add during which another host was reinstalled', { timeout }, async () => {
+  site.edit({ nodes: nodesOf(...hosts) })
+  const killed = await site.run(['member add', 'node5', '--yes'], { killAfter: '"change-end".*add node5 to' })
+  expect(killed.signal).toBe('SIGKILL')
+  await labReset(['node3'])
+  await expectAdvice('member add node5', 'member add node5 --abort')
+  await expectAdvice('member add node5 --abort', 'member remove node5')
+  await expectRepair('node5', 'node3')
+})
