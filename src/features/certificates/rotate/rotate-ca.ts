@@ -38,7 +38,7 @@ import { rotating } from './change.ts'
 import type { RotateOptions } from './command.ts'
 import { rotationName } from './operation-name.ts'
 import { deliverAtPause } from './pause-for-clients.ts'
-import { unrecordedRotation } from './unrecorded.ts'
+import { hasBegunRotation, unrecordedRotation } from './unrecorded.ts'
 
 /** Runs a CA rotation to its next pause. `pki/` and the hosts show the current stage. `--abort` has its own stages. */
 export async function rotateCaOf(session: Session, options: RotateOptions): Promise<ExitCode> {
@@ -83,7 +83,7 @@ async function decide(
   if (nothing !== undefined) {
     // Refuses an older copy of pki/, which may lack the result of the rotation.
     await refuseMismatch(session, observed)
-    if (store.next !== undefined) throw refusedError(unrecordedRotation())
+    if (hasBegunRotation(store)) throw refusedError(unrecordedRotation())
     emit({ type: 'note', message: nothing })
     // A run may have been interrupted between the end of the rotation and its last delivery.
     await deliver(session, options, 'all')

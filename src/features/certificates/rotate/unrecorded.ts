@@ -14,10 +14,15 @@ export function unrecordedRotation(): Pick<StatusWarning, 'code' | 'message' | '
   }
 }
 
+/** The adoption of a CA without its key adds a second CA too, but leaves the rotation for later. */
+export function hasBegunRotation(store: PkiStore): boolean {
+  return store.next !== undefined && store.canIssue
+}
+
 /** The hosts decide, because an old copy of `pki/` may be from a rotation that has ended. */
 export function unrecordedWarnings(facts: StatusFacts, store: PkiStore | undefined): StatusWarning[] {
   const hosts = reachedHosts(facts.observed)
-  if (store?.next === undefined || hosts.some(([, on]) => on.operation !== undefined)) return []
+  if (store === undefined || !hasBegunRotation(store) || hosts.some(([, on]) => on.operation !== undefined)) return []
   const trustsBoth = hosts.some(([name]) => {
     const trusted = certificatesOnDisk(facts, name, layoutOf(facts.cluster).peerCa).map((ca) => ca.fingerprint)
     return store.trusted.every((generation) => trusted.includes(store.ca(generation, 'peer').fingerprint))
