@@ -75,9 +75,11 @@ function formedBefore(
       return otherCluster(name, `the running member belongs to the cluster with ID ${runs}`, formed.clusterId)
     // Until its conversion, its data lies as the previous tool has left it.
     if (host.found !== undefined || host.isReturned === true) return []
+    const own = clusterOn(cluster, name)
+    if (name === joins && !hasMemberData(own, host) && unmounted(own, host).length > 0)
+      return notMounted(cluster, name, host)
     // `member add` renames the data, so its owner does not matter.
     if (name === joins) return checkForeignData(cluster, name, host, formed.clusterId)
-    const own = clusterOn(cluster, name)
     const owner = otherDataOwner(own, host)
     if (owner !== undefined) {
       // Never change data of another cluster, nor advise to run etcd as its owner.

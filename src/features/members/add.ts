@@ -1,6 +1,7 @@
 import { exitCode, type ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { EtcdStage } from '#desired/state.ts'
+import type { OperationRecord } from '#engine/operation.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import type { Outcome } from '#engine/run-context.ts'
@@ -8,14 +9,16 @@ import { nodeNamed } from '#inventory/find-node.ts'
 import type { NodeName, Cluster } from '#inventory/model.ts'
 import { endpoints } from '#inventory/move.ts'
 import { observeAfterElection } from '#observe/after-election.ts'
+import { membersWithoutData } from '#observe/data/lost-data.ts'
 import { mayBeMember, memberList, nameOf } from '#observe/members.ts'
-import type { ObservedState } from '#observe/state.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
 import { checkMembersReachable } from '#preflight/addresses/loopback.ts'
+import { dataGone } from '#preflight/data/missing.ts'
 import { checkNewerData } from '#preflight/data/newer.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
 import { checkHostIsFree } from '#preflight/foreign-host.ts'
 import { nodeProblems } from '#preflight/members/membership.ts'
-import { isHalfJoined } from '#preflight/members/partial-join.ts'
+import { addedMember, isHalfJoined } from '#preflight/members/partial-join.ts'
 import { checkQuorumToAdd } from '#preflight/quorum/members.ts'
 import { beginOperation, suspendIfPossible } from '#session/operation/record.ts'
 import {
@@ -103,7 +106,7 @@ function planOf(
     record: own ?? beginOperation({ name: operationName, args, finish }, suspended),
     check: async () => {
       if (own === undefined && refused.length === 0) await refuseLater(session, later, { observed, suspended })
-      return refused
+      return refused.length > 0 ? refused : checkJoinedData(cluster, { args }, observed)
     },
     needs: { leadsTo: { ...cluster, nodes }, secrets: own === undefined && progress === 'absent' },
     run: async (_, about) => {
@@ -169,6 +172,18 @@ export function checkNewMember(cluster: Cluster, name: NodeName, observed: Obser
   const unreachable = checkMembersReachable(cluster, name, observed)
   if (unreachable.length > 0) return unreachable
   return [...otherLearners(cluster, name, observed), ...checkQuorumToAdd(cluster, name, observed)]
+}
+
+/** A new member has a name once it has started. If its data is lost after that, it must not start again. */
+export function checkJoinedData(
+  cluster: Cluster,
+  operation: Pick<OperationRecord, 'args'>,
+  observed: ObservedState,
+): Problem[] {
+  const name = String(operation.args['node'])
+  const [entry, host] = [addedMember(cluster, operation, observed), reached(observed, name)]
+  if (entry === undefined || entry.name === '' || host === undefined) return []
+  return membersWithoutData(cluster, observed).includes(name) ? dataGone(cluster, name, host, { observed }) : []
 }
 
 /** etcd accepts one learner at a time; since 3.6, as many as `max-learners` allows. */

@@ -9,10 +9,11 @@ import { duringAdoption } from '#features/adoption/api.ts'
 import type { ReplacedLines } from '#inventory/source/replaced-lines.ts'
 import { withoutNode } from '#inventory/without-node.ts'
 import { observeAfterElection } from '#observe/after-election.ts'
+import { membersWithoutData } from '#observe/data/lost-data.ts'
 import { isRemoved, memberList } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import type { Left } from '#pki/state.ts'
-import { membersWithoutData } from '#preflight/data/missing.ts'
+import { hasJoined } from '#preflight/members/partial-join.ts'
 import { checkUnfinished } from '#preflight/unfinished.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
 import { notConfirmed } from '#session/confirm.ts'
@@ -67,7 +68,10 @@ export function memberRemove(word: string, options: OperationOptions): Promise<E
       confirmClaim: (claim, observed) => confirmRemoval(session, word, claim, { observed, cleanup, options }),
       cancellation: { undo: (record) => undo(session, record) },
       observe: () => observeAfterElection({ ...session, cluster: { ...cluster, nodes } }),
-      suspend: (other, observed) => withoutMember(other, leaverNamed(cluster, word, observed, cleanup)?.name ?? word),
+      suspend: (other, observed) =>
+        withoutMember(other, leaverNamed(cluster, word, observed, cleanup)?.name ?? word, {
+          hasJoined: hasJoined(cluster, other, observed),
+        }),
       decide: async (found) => {
         const target = found.own ? leaverRecorded(found.own) : leaverNamed(cluster, word, found.observed, cleanup)
         if (target !== undefined) return planOf(session, options, target, found)
@@ -157,6 +161,13 @@ async function planOf(
     report: async ({ cluster, emit }, { observed: now }) => {
       if (reached(now, target.name) !== undefined) await removePendingCleanup(session, target.name)
       reportCleanup({ cluster, emit }, target, now, finish)
+      for (const host of membersWithoutData(cluster, now).filter((name) => name !== target.name))
+        emit({
+          type: 'warning',
+          host,
+          message: 'its data is missing, so this member was left as it is',
+          next: [`to see its repair: ${suggest`status`}`],
+        })
       reportEndpoints(emit, cluster)
     },
   }

@@ -30,6 +30,7 @@ import { reportEndpoints } from '#session/print-cluster.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
 import { amongMembers } from '#session/without-new-nodes.ts'
+import { checkJoinedData } from './add.ts'
 import { replacementStages } from './recorded.ts'
 import { memberNamed } from './removed-member.ts'
 import { checkRemaining, replaceAndDisarm } from './repair.ts'
@@ -95,7 +96,7 @@ function planOf(session: Session, options: ReplaceOptions, name: string, found: 
   return {
     record,
     check: async () => {
-      if (own !== undefined) return []
+      if (own !== undefined) return checkJoinedData(cluster, own, observed)
       const problems = await problemsOf(session, name, moves, { observed, suspended })
       if (problems.length > 0) return problems
       const hashes = await readHashes(session, observed)

@@ -1,15 +1,13 @@
 import { suggest } from '#base/suggest.ts'
-import { traitsOf } from '#engine/operation-traits.ts'
-import { finishCommand } from '#engine/operation.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { archivedDataOf } from '#observe/data/archived-data.ts'
-import { hasMemberData, hasWholeMember } from '#observe/data/member-data.ts'
-import { hasQuorum, isHealthy, memberOfNode } from '#observe/members.ts'
+import { hasMemberData } from '#observe/data/member-data.ts'
+import { hasQuorum, isHealthy } from '#observe/members.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
-import { abortLine, unfinishedOperation } from '../unfinished.ts'
+import { replacement } from './replacement.ts'
 
 /**
  * Names an unmounted file system as the most likely cause, then an interrupted `down`. `waiting`: stopped members that
@@ -74,29 +72,6 @@ function ifLost(
   ]
 }
 
-/** An unfinished operation or a second member without data refuses `member replace`, but not `member remove`. */
-function replacement(cluster: Cluster, name: NodeName, observed: ObservedState): string {
-  const [replace, remove] = [suggest`member replace ${name}`, suggest`member remove ${name}`]
-  const operation = unfinishedOperation(observed, undefined)
-  if (operation === undefined || traitsOf(operation).isSuspendable === true) {
-    const isOneOfSeveral = membersWithoutData(cluster, observed).some((other) => other !== name)
-    return isOneOfSeveral ? `${remove}, and add the member again when the others are healthy` : replace
-  }
-  const { node } = operation.args
-  if (traitsOf(operation).formsNewCluster === true || node === name) return replace
-  if (node === undefined) return `${remove}, then finish ${operation.name}, and add the member again`
-  // If it is too late for `--abort`, its refusal names the command that ends the operation.
-  return `first end ${operation.name} with ${abortLine(operation) ?? finishCommand(operation)}, then ${replace}`
-}
-
-/** The stopped members in etcd's list whose hosts answer, but lack the data to start them. */
-export function membersWithoutData(cluster: Cluster, observed: ObservedState): NodeName[] {
-  return reachedHosts(observed)
-    .filter(([name, host]) => host.process === undefined && memberOfNode(cluster, name, observed) !== undefined)
-    .filter(([name, host]) => host.found === undefined && !hasWholeMember(clusterOn(cluster, name), host))
-    .map(([name]) => name)
-}
-
 function restoreDataOf(names: readonly NodeName[]): string[] {
   const which = names.length === 1 ? names.join() : `one of ${names.join(', ')}`
   return [
@@ -126,5 +101,5 @@ export function unmounted({ paths }: HostCluster, host: ReachedHost): string[] {
 }
 
 function mountFirst(path: string): string {
-  return `${path} is in /etc/fstab but not mounted: mount ${path}, then run up again`
+  return `${path} is in /etc/fstab but not mounted: mount ${path}, then run up again; if that disk is lost, mount a new one or delete the line`
 }

@@ -1,11 +1,30 @@
 import { suggest } from '#base/suggest.ts'
+import type { OperationRecord } from '#engine/operation.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
-import type { NodeName } from '#inventory/model.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { memberOfNode } from '#observe/members.ts'
+import type { ObservedState } from '#observe/state.ts'
 
 /** Whether the member was added, but has never been a running voter. */
 export function isHalfJoined({ isLearner, name }: MemberEntry): boolean {
   return isLearner || name === ''
+}
+
+/** The new member of an unfinished add or replacement, once etcd lists it. `args.id` is that of the old one. */
+export function addedMember(
+  cluster: Cluster,
+  { args }: Pick<OperationRecord, 'args'>,
+  observed: ObservedState,
+): MemberEntry | undefined {
+  const entry = typeof args['node'] === 'string' ? memberOfNode(cluster, args['node'], observed) : undefined
+  return entry?.id === args['id'] ? undefined : entry
+}
+
+/** Whether that member votes already, so that only files are left to update. */
+export function hasJoined(cluster: Cluster, operation: OperationRecord, observed: ObservedState): boolean {
+  const entry = addedMember(cluster, operation, observed)
+  return entry !== undefined && !isHalfJoined(entry)
 }
 
 /**

@@ -44,11 +44,13 @@ export async function fittingFormation(
 function ofTargets(
   problems: Problem[],
   cluster: Cluster,
-  { on, mixesReleases }: ProviderOptions,
+  { on, leaves, mixesReleases }: ProviderOptions,
   observed: ObservedState,
 ): Problem[] {
   if (on === undefined) return problems
-  const found = [targetProblems(cluster, observed, on), problems.filter((problem) => concerns(problem, on))]
+  // A member may be removed because it cannot be identified.
+  const unclear = leaves === undefined ? targetProblems(cluster, observed, on) : []
+  const found = [unclear, problems.filter((problem) => concerns(problem, on))]
   return found.find((each) => each.length > 0) ?? versionProblems(cluster, observed, { mixesReleases })
 }
 

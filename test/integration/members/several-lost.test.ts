@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { suggestionsOf } from '../../instruments/check-suggestions.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
-import { eventText, expectDone } from '../support/run-events.ts'
+import { eventText, expectDone, problemsOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { nodesOf } from './members.ts'
 
@@ -19,10 +19,16 @@ beforeAll(async () => {
 afterAll(() => site.remove())
 
 async function expectAdvice(line: string, advice: string): Promise<void> {
-  const refused = await site.run([...line.split(' '), '--yes'])
+  const refused = await site.run([line, '--yes'])
   expect(refused.code, eventText(refused)).toBe(3)
   const advised = suggestionsOf(refused.stdout).map((args) => args.join(' '))
   expect(advised, eventText(refused)).toContainEqual(expect.stringContaining(advice))
+}
+
+async function addUntil(change: string): Promise<void> {
+  site.edit({ nodes: nodesOf(...hosts) })
+  const killed = await site.run(['member add', 'node5', '--yes'], { killAfter: `"change-end".*${change}` })
+  expect(killed.signal, eventText(killed)).toBe('SIGKILL')
 }
 
 async function expectRepair(removed: NodeName, replaced: NodeName): Promise<void> {
@@ -41,11 +47,29 @@ test('the advice leads out if two of five hosts were reinstalled', { timeout }, 
 })
 
 test('the advice leads out of an add during which another host was reinstalled', { timeout }, async () => {
-  site.edit({ nodes: nodesOf(...hosts) })
-  const killed = await site.run(['member add', 'node5', '--yes'], { killAfter: '"change-end".*add node5 to' })
-  expect(killed.signal).toBe('SIGKILL')
+  await addUntil('add node5 to')
   await labReset(['node3'])
   await expectAdvice('member add node5', 'member add node5 --abort')
   await expectAdvice('member add node5 --abort', 'member remove node5')
   await expectRepair('node5', 'node3')
+})
+
+test('a resumed add does not start its member again without its data', { timeout }, async () => {
+  await addUntil('make node5 a voter')
+  await labReset(['node5'])
+  await expectAdvice('member add node5', 'member remove node5')
+  await expectDone(site.run(['member remove', 'node5', '--yes']))
+})
+
+test('a removal ends an add whose member votes, and a replacement needs its disk', { timeout }, async () => {
+  await addUntil('make node5 a voter')
+  await labReset(['node2', 'node3'])
+  await expectAdvice('member add node5', 'member remove node2')
+  await expectDone(site.run(['member remove', 'node2', '--yes']))
+  await hostOutput('node3', 'echo /dev/lost /var/lib/etcd xfs defaults 0 0 >>/etc/fstab')
+  const refused = await site.run(['member replace', 'node3', '--yes'])
+  expect(problemsOf(refused), eventText(refused)).toMatchObject([{ code: 'data-not-mounted' }])
+  await hostOutput('node3', 'sed -i /lost/d /etc/fstab')
+  await expectDone(site.run(['member replace', 'node3', '--yes']))
+  await expectDone(site.run(['plan', '--detailed-exitcode']))
 })

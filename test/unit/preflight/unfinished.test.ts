@@ -81,6 +81,10 @@ describe('an unfinished operation', () => {
     const found = withoutMember({ ...record, args }, 'node3')
     expect(found).toEqual(typeof left === 'string' ? left : { ...record, args: left })
   })
+
+  test.each([{ node: 'node3' }, { moves: [lost] }])('a paused rotation outlasts the dropped operation %j', (args) => {
+    expect(withoutMember({ ...record, args, suspended: record }, 'node3')).toBe(record)
+  })
 })
 
 test('refuses nothing without an unfinished operation', () => {

@@ -1,0 +1,30 @@
+import { suggest } from '#base/suggest.ts'
+import { traitsOf } from '#engine/operation-traits.ts'
+import { finishCommand } from '#engine/operation.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { membersWithoutData } from '#observe/data/lost-data.ts'
+import { memberOfNode } from '#observe/members.ts'
+import type { ObservedState } from '#observe/state.ts'
+import { hasJoined } from '../members/partial-join.ts'
+import { abortLine, unfinishedOperation } from '../unfinished.ts'
+
+/**
+ * Advises how to replace a member that has lost its data. An unfinished operation or a second such member refuses
+ * `member replace`, but not `member remove`.
+ */
+export function replacement(cluster: Cluster, name: NodeName, observed: ObservedState): string {
+  const [replace, remove] = [suggest`member replace ${name}`, suggest`member remove ${name}`]
+  const operation = unfinishedOperation(observed, undefined)
+  if (operation === undefined || traitsOf(operation).isSuspendable === true) {
+    const isOneOfSeveral = membersWithoutData(cluster, observed).some((other) => other !== name)
+    return isOneOfSeveral ? `${remove}, and add the member again when the others are healthy` : replace
+  }
+  if (traitsOf(operation).formsNewCluster === true) return replace
+  const { node, id } = operation.args
+  if (node === undefined) return `${remove}, then finish ${operation.name}, and add the member again`
+  const removesIt = node === name && id === memberOfNode(cluster, name, observed)?.id
+  if (removesIt) return finishCommand(operation)
+  if (node === name || hasJoined(cluster, operation, observed)) return `${remove}, and add the member again`
+  // If it is too late for `--abort`, its refusal names the command that ends the operation.
+  return `first end ${operation.name} with ${abortLine(operation) ?? finishCommand(operation)}, then ${replace}`
+}
