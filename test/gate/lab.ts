@@ -17,7 +17,8 @@ export async function bringUpLab(say: (line: string) => void): Promise<Releases 
   if (why !== undefined) return { why }
   // Building releases needs the processor, while starting hosts waits for packages, so both run at once.
   const [releases] = await Promise.all([prepareReleases(say), labUp({ hosts: nodes.length, suite: defaultSuite, say })])
-  if (!(await answers(labHost('node1').address)))
+  // An earlier test may have left a node cut off.
+  if (!(await answers(labHost('bastion').address)))
     return { why: "this machine has no route to the containers' addresses" }
   await startLabs(defaultSuite)
   return releases

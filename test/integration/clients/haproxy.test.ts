@@ -88,12 +88,12 @@ for (const [kind, options] of kinds)
             await expect.poll(inUse, patience).toEqual(members)
           })
           for (const port of [...stopping, ...afterwards])
-            await expect.poll(() => memberOf(port), patience).toBe(member)
+            await expect.poll(() => membersOf(port), patience).toContain(member)
           // haproxy also closes a connection that it is just trying at the member when it marks the member as down.
           expect(afterwards.length).toBeLessThan(3)
         }
         const restarting = await failuresDuring(tls, () => hostOutput('node1', 'systemctl restart etcd'))
-        for (const port of restarting) await expect.poll(() => memberOf(port), patience).toBe('node1')
+        for (const port of restarting) await expect.poll(() => membersOf(port), patience).toContain('node1')
         await expect.poll(inUse, patience).toEqual(members)
         expect((await leadership('node1')).term).toBeGreaterThan(term)
       },
@@ -153,9 +153,10 @@ async function inUse(): Promise<string[]> {
   return [...table.matchAll(/^etcd-test,(node\d),.*,UP,.*L7OK,/gm)].map(([, name = '']) => name)
 }
 
-async function memberOf(port: number): Promise<string | undefined> {
+/** A later connection may get the same port. */
+async function membersOf(port: number): Promise<string[]> {
   const log = await hostOutput('node4', 'journalctl -u haproxy -o cat')
-  return [...log.matchAll(new RegExp(`port ${port} member (\\S+)`, 'g'))].at(-1)?.[1]
+  return [...log.matchAll(new RegExp(`port ${port} member (\\S+)`, 'g'))].map(([, name = '']) => name)
 }
 
 /** Sends requests, each on a new connection, and returns the local ports of those that fail. */
