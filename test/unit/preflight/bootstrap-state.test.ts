@@ -236,7 +236,9 @@ describe('refuses, with a reason for each host', () => {
     const hosts = observed({ data: true }, { fstab: ['/', '/var/lib/etcd'] }, { data: true })
     const decided = decide(of, hosts, pki, 'fresh')
     const [error] = 'refused' in decided ? decided.refused : []
-    expect(error?.next).toEqual([expect.stringContaining('mount /var/lib/etcd,')])
+    expect(error?.next).toEqual([
+      '/var/lib/etcd is in /etc/fstab but not mounted: mount /var/lib/etcd, then run up again; if that disk is lost, mount a new one or delete the line',
+    ])
   })
 })
 
