@@ -76,8 +76,7 @@ function formedBefore(
     // Until its conversion, its data lies as the previous tool has left it.
     if (host.found !== undefined || host.isReturned === true) return []
     const own = clusterOn(cluster, name)
-    if (name === joins && !hasMemberData(own, host) && unmounted(own, host).length > 0)
-      return notMounted(cluster, name, host)
+    if (name === joins && isBareMountPoint(own, host)) return notMounted(cluster, name, host)
     // `member add` renames the data, so its owner does not matter.
     if (name === joins) return checkForeignData(cluster, name, host, formed.clusterId)
     const owner = otherDataOwner(own, host)
@@ -167,10 +166,14 @@ function bootstrapOrResume(
     const gone = hosts.filter((each) => !hasData(each) && !hasNotPublished(each[0], observed))
     if (gone.length > 0) return { refused: gone.flatMap(([name, host]) => dataGone(cluster, name, host, { observed })) }
   }
-  const bare = hosts.filter((each) => !hasData(each) && unmounted(clusterOn(cluster, each[0]), each[1]).length > 0)
+  const bare = hosts.filter(([name, host]) => isBareMountPoint(clusterOn(cluster, name), host))
   if (bare.length > 0) return { refused: bare.flatMap(([name, host]) => notMounted(cluster, name, host)) }
   const [token = freshToken] = tokens
   return { formation: { kind: 'bootstrap', token } }
+}
+
+function isBareMountPoint(own: HostCluster, host: ReachedHost): boolean {
+  return !hasMemberData(own, host) && unmounted(own, host).length > 0
 }
 
 /** The token that an interrupted bootstrap of this cluster has written to the host. */

@@ -34,7 +34,7 @@ export function dataGone(
       mount.length > 0
         ? mount
         : [
-            'if a disk is missing or not mounted: mount it and run up again',
+            'if a disk is missing or not mounted: mount it and run the command again',
             // If other members are healthy, an earlier member has left this directory.
             ...(reachedHosts(observed).some(([, on]) => isHealthy(on)) ? [] : archivedDataOf(own, host)).map(
               (aside) =>
@@ -101,5 +101,5 @@ export function unmounted({ paths }: HostCluster, host: ReachedHost): string[] {
 }
 
 function mountFirst(path: string): string {
-  return `${path} is in /etc/fstab but not mounted: mount ${path}, then run up again; if that disk is lost, mount a new one or delete the line`
+  return `${path} is in /etc/fstab but not mounted: mount ${path}, then run the command again; if that disk is lost, mount a new one or delete the line`
 }

@@ -237,7 +237,7 @@ describe('refuses, with a reason for each host', () => {
     const decided = decide(of, hosts, pki, 'fresh')
     const [error] = 'refused' in decided ? decided.refused : []
     expect(error?.next).toEqual([
-      '/var/lib/etcd is in /etc/fstab but not mounted: mount /var/lib/etcd, then run up again; if that disk is lost, mount a new one or delete the line',
+      '/var/lib/etcd is in /etc/fstab but not mounted: mount /var/lib/etcd, then run the command again; if that disk is lost, mount a new one or delete the line',
     ])
   })
 })
