@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs'
+import { globSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 
 import type { ClusterStatus } from '#features/status/model.ts'
@@ -58,13 +58,16 @@ export async function decisionProblems({ model, clients }: World, status: Cluste
   ]
 }
 
-export async function hostProblems({ model, archived }: World, host: NodeName, sinceMs: number): Promise<string[]> {
+export async function hostProblems(world: World, host: NodeName, sinceMs: number): Promise<string[]> {
+  const { model, archived } = world
   const count = String(model.inventory.settings?.['snapshot-count'])
   const script = `
     { journalctl -o cat --since @${Math.floor(sinceMs / 1000)}; cat /var/log/etcd-deploy/*; } |
       grep -qE '${secrets}' && echo 'a log has a secret'
     find /etc/etcd* /var/lib/etcd-deploy ! -perm -o=x -type d -prune -o -type f -perm -o=r -exec grep -lE '${secrets}' {} + |
       sed 's/^/all users can read the secret in /'
+    grep -rlF -e '${controllerSecrets(world).join('\n')}' /etc/etcd* /var/lib/etcd-deploy /var/backups/etcd /tmp /var/tmp |
+      sed 's/^/root can read a passphrase or a CA key in /'
     grep -q 'SNAPSHOT_COUNT=.\\?${count}' /etc/etcd/etcd.env || echo 'snapshot-count is not ${count}'
     grep -rqxF '${model.secrets.COPY_KEY}' /etc/etcd* /var/lib/etcd-deploy || echo 'the secret of the backups is not the last one'
     for timer in etcd-backup etcd-backup-journal; do systemctl -q is-active $timer.timer || echo "$timer.timer is off"; done
@@ -74,6 +77,12 @@ export async function hostProblems({ model, archived }: World, host: NodeName, s
   const { data = [], problem = [] } = Object.groupBy(lines, (line) => (line.includes(' ') ? 'problem' : 'data'))
   archived.set(host, data)
   return problem.map((line) => `${host}: ${line}`)
+}
+
+/** The passphrase, and a line of each CA key. The first line of a key is much the same in all. */
+function controllerSecrets({ model, controllers }: World): string[] {
+  const keys = globSync(Object.values(controllers).map(({ folder }) => `${folder}/pki/**/*ca.key`))
+  return [model.secrets.ETCD_STATE_PASSPHRASE, ...keys.flatMap((key) => readFileSync(key, 'utf8').split('\n')[2] ?? [])]
 }
 
 /** Searches the logs of the controllers, and deletes them if they are clean. */

@@ -133,7 +133,7 @@ export class Turn {
 
   async #askStatus(failed: string[], situation: Situation): Promise<Remedy | undefined> {
     if (failed[0] === 'status' || this.controller.inventory() === undefined) return undefined
-    return remedyFor(answerOf(await this.#run(['status', '--json']), this.model), situation)
+    return remedyFor(answerOf(await this.run(['status', '--json']), this.model), situation)
   }
 
   async #runChecked(call: string[], { env = {}, isSilent }: Goal, isGoal: boolean): Promise<Run> {
@@ -142,14 +142,14 @@ export class Turn {
     const agrees = kindOf(call) !== 'changes' || !this.#hasOldInventory()
     const hasJson = (await misuse(withFlag(call, '--json'))) === undefined
     const args = [...(agrees ? ['--yes'] : []), ...(hasJson ? ['--json'] : [])].reduce(withFlag, call)
-    const start = (options: Partial<RunOptions>): Promise<Run> => this.#run(args, { ...options, env })
+    const start = (options: Partial<RunOptions>): Promise<Run> => this.run(args, { ...options, env })
     let run: Run
     if (isGoal && !this.wasHit && fault?.command === commandOf(call)) {
       const aimed = { ...fault, host: this.member, hasEvents: hasJson && isSilent !== true }
       ;({ run, wasHit: this.wasHit } = await strike(this.world, aimed, start))
     } else {
       const isPlanned = call[0] === 'up' && agrees && this.number > 0
-      const plan = isPlanned ? lineOf<PlanJson>(await this.#run(['plan', '--json'], { env }), 'plan') : undefined
+      const plan = isPlanned ? lineOf<PlanJson>(await this.run(['plan', '--json'], { env }), 'plan') : undefined
       run = await start({})
       const planned = plan?.waves.flat().flatMap(({ takesDown }) => takesDown ?? [])
       const unplanned = planned === undefined ? [] : unplannedRestarts(planned, stoppedMembers(run))
@@ -159,7 +159,8 @@ export class Turn {
     return run
   }
 
-  async #run(args: string[], options: Partial<RunOptions> = {}): Promise<Run> {
+  /** Runs a command once, and follows no advice. */
+  async run(args: string[], options: Partial<RunOptions> = {}): Promise<Run> {
     const run = await this.controller.run(args, options)
     const codes = new Set(problemsOf(run).map(({ code }) => code))
     const ending = `${[run.code ?? run.signal, ...codes].join(' ')} (${run.seconds.toFixed(0)} s, ${countEvents(run.events)} events)`

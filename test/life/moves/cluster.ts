@@ -2,15 +2,47 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { markingPlaybook } from '../../integration/support/marking-playbook.ts'
+import { eventsOf, summaryOf } from '../../integration/support/run-events.ts'
 import { otherAddress } from '../../lab/addresses.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
-import { membersOf } from '../model.ts'
+import { failIfAny, membersOf } from '../model.ts'
 import { isNotPaused, type Move } from '../move.ts'
 import type { Turn } from '../turn.ts'
 import { memberHosts, reinstall, releases } from '../world.ts'
 
+const stoppedByHostKey = [['up'], ['restart'], ['stop'], ['auth', 'rotate-key'], ['space', '--reclaim']]
+const findHostKey = `key=$(sshd -T | sed -n 's/^hostkey //p' | grep ed25519)`
+const showOtherKey = `${findHostKey}; ssh-keygen -qt ed25519 -N '' -f /run/other-key &&
+  mount --bind /run/other-key $key && mount --bind /run/other-key.pub $key.pub`
+
 export const clusterMoves: readonly Move[] = [
-  { name: 'apply the inventory', commands: { up: 2 }, play: (turn) => turn.reach(['up']) },
+  {
+    name: 'apply the inventory twice',
+    commands: { up: 2 },
+    async play(turn) {
+      await turn.reach(['up'])
+      const { changed, commands } = summaryOf(await turn.reach(['up']))
+      // A certificate may have become due in between.
+      const counts = changed.length === 0 ? Object.entries(commands) : []
+      failIfAny(counts.map(([host, count]) => count > 2 && `up has needed ${count} commands on ${host} for nothing`))
+    },
+  },
+  {
+    name: 'meet another host key',
+    commands: { up: 2 },
+    async play(turn) {
+      const { member } = turn
+      await turn.reach(['up'])
+      await hostOutput(member, showOtherKey)
+      const run = await turn.run([...turn.pick(stoppedByHostKey), '--yes', '--json'])
+      await hostOutput(member, `${findHostKey}; umount $key $key.pub; rm /run/other-key*`)
+      failIfAny([
+        (run.code === 0 || !run.stdout.includes('host-key-changed')) && `the key of ${member} was not refused`,
+        eventsOf(run, 'command').some(({ host }) => host === member) && `a command has run on ${member}`,
+        eventsOf(run, 'change-begin').length > 0 && 'a host was changed all the same',
+      ])
+    },
+  },
   {
     name: 'change a setting',
     commands: { up: 16 },
