@@ -49,8 +49,9 @@ async function demo(yes: boolean): Promise<number> {
 async function down(): Promise<number> {
   const own = enginePid() !== undefined || engineWasKilled()
   await labDown({ engine: true, say })
+  const hasEnded = own && enginePid() === undefined
   console.log(
-    `The hosts${own ? ' and the Docker engine that the demo started' : ''} are deleted; downloads stay in ${cache}`,
+    `The hosts${hasEnded ? ' and the Docker engine that the demo started' : ''} are deleted; downloads stay in ${cache}`,
   )
   return 0
 }

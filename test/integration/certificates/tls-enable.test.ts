@@ -16,7 +16,7 @@ const otherVersions = ['3.3.25', '3.4.23', '3.5.16', '3.7.4']
 
 describe.each(cases(['3.6.17'], otherVersions))('etcd %s', (version) => {
   const hosts: NodeName[] =
-    version !== '3.6.17' ? ['node1', 'node2', 'node3', 'node4', 'node5'] : ['node1', 'node2', 'node3']
+    version === '3.7.4' ? ['node1', 'node2', 'node3', 'node4', 'node5'] : ['node1', 'node2', 'node3']
   let site: Site
 
   beforeAll(async () => {
