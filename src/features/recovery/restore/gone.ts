@@ -72,16 +72,23 @@ export function checkStillConnected(cluster: Cluster, all: ObservedState, gone: 
   const isMinority = left < quorumOf(voters)
   const alive = gone.filter((member) => isMinority || hasPeerConnection(all, [peerUrl(cluster, member)]))
   if (alive.length === 0) return []
+  // A colleague may have added such a member, so its network is not at fault.
+  const unlisted = alive.filter((member) => !isAmong(cluster.nodes, member))
   return refusalOn(namesOf(alive).join(', '), {
     message: isMinority
       ? `these members are not all gone: the cluster serves, although only ${left} of its ${voters} voters run on hosts that answer`
       : 'this member is not gone: the other members are connected to it',
     tried: 'read a key through the other members, and list their peer connections',
     next: [
-      'repair the network to each host, or switch it off',
+      ...unlisted.map(belongsInInventory),
+      `${unlisted.length > 0 ? 'if SSH does not reach a member: ' : ''}repair the network to each host, or switch it off`,
       'if it has died just now, run the same command again in a minute',
     ],
   })
+}
+
+function belongsInInventory(member: Node): string {
+  return `it belongs in nodes of the inventory: ${nodeEntry(member.name, member)}`
 }
 
 /** Looks for signs of life: by SSH from the controller, and at the client ports from a survivor. */
@@ -108,7 +115,7 @@ async function checkReallyGone(inventory: Cluster, now: Situation): Promise<Prob
     if (states.get(member) === 'runs')
       return refusalOn(name, {
         message: `this member is not gone: its host ${peer.address} answers, and may have the newest data`,
-        next: `it belongs in nodes of the inventory: ${nodeEntry(name, member)}`,
+        next: belongsInInventory(member),
       })
     const url = clientUrls(cluster, member).find((each) => {
       const answered = asked?.others.get(each)?.status?.clusterId

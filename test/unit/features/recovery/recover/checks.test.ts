@@ -131,3 +131,9 @@ test.each<[string, ObservedState, number, string]>([
 ])('the check of gone members, if %s', (_, state, left, result) => {
   expect(text(checkStillConnected(of, state, of.nodes.slice(left)))).toContain(result)
 })
+
+test('a living member that an old inventory lacks is to be listed, not switched off', () => {
+  const old = { ...of, nodes: of.nodes.slice(0, 1) }
+  const [problem] = checkStillConnected(old, observed(host(of, 'node1')), of.nodes.slice(1))
+  expect(problem?.error.next[0]).toContain('it belongs in nodes of the inventory: node2')
+})
