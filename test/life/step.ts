@@ -42,13 +42,15 @@ export interface Success {
 }
 
 const wantedSuccesses = 3
+const mostEventsOfRoutine = 16
 
-/** Prefers moves that have never run, and then those whose commands lack successes. */
+/** Prefers moves that have never run, then those whose commands lack successes, and then routine to long operations. */
 export function drawStep(moves: readonly Move[], model: Model, tally: readonly Success[], random: () => number): Step {
   const draw = <T>(values: readonly T[]): T => picked(values, Math.floor(random() * values.length))
   const weightOf = ({ name, commands }: Move): number => {
-    if (!tally.some(({ move }) => move === name)) return 20
-    return Object.keys(commands).every((command) => countsOf(tally, command).isEnough) ? 1 : 5
+    if (!tally.some(({ move }) => move === name)) return 30
+    if (!Object.keys(commands).every((command) => countsOf(tally, command).isEnough)) return 15
+    return Object.values(commands).reduce((sum, events) => sum + events) <= mostEventsOfRoutine ? 3 : 1
   }
   const possible = moves.filter(({ when }) => when?.(model) !== false)
   const move = draw(possible.flatMap((each) => Array.from({ length: weightOf(each) }, () => each)))
