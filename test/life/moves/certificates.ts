@@ -60,7 +60,9 @@ export const certificateMoves: readonly Move[] = [
     when: (model) => isNotPaused(model) && !hasSigner(model),
     async play(turn) {
       const { root, folder } = companyCa(`Imported ${turn.number}`)
-      await turn.reach(['certs', 'import-ca', '--cert', root, '--key', join(folder, 'root.key')], { isSilent: true })
+      await turn.reach(['certs', 'import-ca', '--ca-cert', root, '--ca-key', join(folder, 'root.key')], {
+        isSilent: true,
+      })
       turn.handOver()
       await rotateCa(turn, ['--to', 'imported'])
     },
