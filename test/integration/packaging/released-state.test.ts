@@ -33,6 +33,7 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.0.0 with all that it 
     DB_PASSWORD: password,
   }
   const roots: string[] = []
+  const issuers: string[] = []
   let old: ReleasedProgram
   let site: Site
   let db: Tls
@@ -110,17 +111,21 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.0.0 with all that it 
     await expectDone(runIn(site.folder, ['plan', '--detailed-exitcode']))
   })
 
-  test('its off-site copies bring back the data, the users and the paused operation', long, async () => {
+  test('its off-site copies bring back the data and the users, and the rotation can be finished', long, async () => {
     await labReset([host])
     const third = folderOf('third')
     await expectDone(runIn(third, ['state', 'restore', copies, '--key', stateFiles.key, '--yes']))
     expect(await hostOutput(host, 'etcdctl get kept --print-value-only')).toBe('journal\n')
     await expectLogin(db)
+    // The copies have both CAs, but no record of the operation.
+    expect((await statusIn(third)).warnings).toContainEqual(expect.objectContaining({ code: 'rotation-unrecorded' }))
+    await expectDone(runIn(third, rotate))
     await finishRotation(third)
   })
 
   function useSigner(ca: CompanyCa): void {
     roots.push(readFileSync(ca.root, 'utf8'))
+    issuers.push(readFileSync(ca.issuing, 'utf8').trim())
     const signer = { ca: ca.issuing, signWith: ca.signWith() }
     site.edit({ tls: { signer, clients: { db: { cn: false } } } })
   }
@@ -141,6 +146,8 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.0.0 with all that it 
   async function finishRotation(folder: string): Promise<void> {
     await expectDone(runIn(folder, [...rotate, '--continue', '--no-pause']))
     expect(await statusIn(folder)).toMatchObject({ operation: null })
+    const trusted = await hostOutput(host, 'cat /etc/etcd/tls/*.crt')
+    expect(issuers.map((issuer) => trusted.includes(issuer))).toEqual([false, true])
   }
 
   async function expectLogin(client: Tls): Promise<void> {
