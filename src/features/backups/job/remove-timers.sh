@@ -4,6 +4,8 @@ timers=$1 folders=$2; shift 2
 for timer in $timers; do
   # This fails for a timer that an interrupted run has removed already.
   answer=$(systemctl disable --now "$timer" 2>&1) || ! systemctl is-active --quiet "$timer" || { echo "$answer" >&2; exit 1; }
+  # A job that has just begun would fail without its files, and stay listed as failed.
+  timeout 5 systemctl stop "${timer%.timer}.service" 2>/dev/null || :
   systemctl reset-failed "${timer%.timer}.service" 2>/dev/null || :
   rm -rf -- "/run/systemd/system/$timer.d"
 done
