@@ -2,6 +2,7 @@ import { basename } from 'node:path'
 
 import { DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
+import { connectedHosts, saveJournal } from '#features/journal/api.ts'
 import type { RestoreRequest } from '#features/past/api.ts'
 import type { Session } from '#session/session.ts'
 import { saveOn } from './now.ts'
@@ -23,6 +24,10 @@ export async function backUpAfterRestore(session: Session, { request, from = '' 
   if (cluster.backup === undefined || host === undefined) return
   const sourceTime = /\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ/.exec(basename(from)) ?? []
   try {
+    // A host without a backup begins its journal at the present revision. After the backup, that would leave revisions
+    // that only the first host saves, and its loss would make all later journals useless.
+    const others = connectedHosts(session).filter((name) => name !== host)
+    if (others.length > 0) await saveJournal(session, others)
     await saveOn(session, host, [request, ...sourceTime].join(' '))
   } catch (error) {
     if (!signal.aborted && !(error instanceof DeployError)) throw error

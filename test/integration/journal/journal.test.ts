@@ -101,6 +101,17 @@ test('--replace goes back to the time before the mistake, with the journal of an
   expect(await hostOutput('node1', `etcdctl lease timetolive ${BigInt(lease).toString(16)}`)).toContain('TTL(3000s)')
 })
 
+test('after that restore, the journal of each host continues the first backup by itself', long, async () => {
+  await hostOutput('node1', 'etcdctl put /keys/after-restore v')
+  const { clusterId } = await status()
+  const folder = `/var/backups/etcd/${clusterId}`
+  const revision = await hostOutput('node1', `sed -n 's/^revision=//p' ${folder}/*.info`)
+  for (const host of hosts) {
+    await saveOn(host)
+    expect(await hostOutput(host, `ls ${folder}/journal`), host).toContain(`${clusterId}-${revision.trim()}-`)
+  }
+})
+
 test('recover uses the journal if it is newer than the survivor', long, async () => {
   await expectDone(site.run(['backup now', '--on', 'node1']))
   // One run has no time for all of these, and the stopped survivor knows them.
