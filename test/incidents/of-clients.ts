@@ -45,6 +45,17 @@ const hugeReads: Incident = {
 /** What clients and administrators do to a cluster. */
 export const ofClients: Record<string, Incident> = {
   'huge-reads': hugeReads,
+  // Each call of etcdctl has a new connection to any member, and few of them are slow enough to be logged.
+  'spread-reads': {
+    expected: ['huge-reads node1 node2 node3'],
+    isIdle: true,
+    async prepare(scene) {
+      const kv = await scene.kv()
+      for (let count = 0; count < 25; count++) await put(kv, `${paid}${count}`, 950_000)
+    },
+    provoke: (scene) =>
+      scene.job('node2', 'report-export', `while :; do etcdctl get ${paid} --prefix >/dev/null; done`),
+  },
   'write-flood': { expected: ['write-flood'], provoke: flood },
   'small-writes': {
     expected: ['write-flood'],

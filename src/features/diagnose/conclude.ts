@@ -8,7 +8,7 @@ import { loadOf } from './load.ts'
 import type { DiagnosisJson, Effects, FindingJson } from './model.ts'
 import { highest, ranked, sum } from './numbers.ts'
 import type { Recording } from './recording.ts'
-import { jobsAround, jobsIn, jobText, type Job } from './signs/jobs.ts'
+import { jobsAround, jobsIn, jobText, newJobs, type Job } from './signs/jobs.ts'
 import { bursts, during, lengthMs, overlaps, type Span } from './spans.ts'
 import { timelineOf } from './timeline.ts'
 import { clockText, msText } from './wording.ts'
@@ -94,8 +94,8 @@ function findingOf(
     cases.map((each) => each.span),
     0,
   ).map(({ fromMs }) => fromMs)
-  const isOfHost = span !== facts.now && (hosts.length > 0 || cause === noCause)
-  const beside = isOfHost ? jobsAround(jobs, span, hosts.length > 0 ? hosts : undefined) : []
+  const there = jobs.filter(({ host }) => hosts.includes(host) || cause === noCause)
+  const beside = span !== facts.now ? jobsAround(there, span) : cause.isLatent ? [] : newJobs(there, span)
   const evidence = [...worst.evidence, ...beside.map(jobText), starts.length > 1 && repetitionText(starts)]
   const lateInSample = { ...facts.now, fromMs: facts.now.fromMs + lengthMs(facts.now) / 3 }
   const times = {

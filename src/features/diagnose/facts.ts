@@ -143,12 +143,13 @@ function signOf(host: string, event: LogEvent): Sign {
 }
 
 function effectsOf(trouble: readonly Sign[]): Effects {
-  const of = (kind: EventKind): Sign[] => trouble.filter((sign) => sign.kind === kind)
+  const of = (kind: EventKind, signs = trouble): Sign[] => signs.filter((sign) => sign.kind === kind)
+  const byHost = [...Map.groupBy(trouble, ({ host }) => host).values()]
   return {
     elections: of('leader').length,
     timeouts: countOf(of('timeout')),
     // Many requests are logged in both ways.
-    slowRequests: Math.max(countOf(of('slow-request')), countOf(of('slow-answer'))),
+    slowRequests: sum(byHost, (own) => Math.max(countOf(of('slow-request', own)), countOf(of('slow-answer', own)))),
     slowestMs: longestMs(trouble),
   }
 }

@@ -18,12 +18,15 @@ type Clock = (time: string) => string
 
 const most = { entries: 20, rows: 8 }
 
+const nothingFound = `No incident and no cause found in what was examined.
+Mild trouble leaves no trace, so run this command again while clients are slow.`
+
 export function diagnosisText(diagnosis: DiagnosisJson, view: View): string {
   const { findings, timeline, load, since, sampledAt } = diagnosis
   const isOneDay = fullTime(since).slice(0, 10) === fullTime(sampledAt).slice(0, 10)
   const clock: Clock = (time) => fullTime(time).slice(isOneDay ? 11 : 5, 19)
   return [
-    ...(findings.length === 0 ? ['No incident and no cause found in what was examined.'] : []),
+    ...(findings.length === 0 ? [nothingFound] : []),
     ...findings.map((finding) => findingText(finding, sampledAt, clock, view)),
     ...(timeline.length === 0 ? [] : [timelineText(timeline, clock, view)]),
     ...loadTables(load, view),

@@ -31,12 +31,20 @@ export function jobsIn(facts: Facts): Job[] {
 }
 
 /** The jobs that began before the trouble and lasted into it. The closest fit comes first. */
-export function jobsAround(jobs: readonly Job[], span: Span, hosts?: readonly string[]): Job[] {
+export function jobsAround(jobs: readonly Job[], span: Span): Job[] {
   const fitting = jobs.filter((job) => {
-    if (hosts?.includes(job.host) === false || job.fromMs > span.fromMs + 5000) return false
+    if (job.fromMs > span.fromMs + 5000) return false
     return job.hasEnded ? job.toMs >= span.fromMs && lengthMs(job) >= 1000 : job.fromMs >= span.fromMs - 30_000
   })
   return ranked(fitting, (job) => -Math.abs(job.fromMs - span.fromMs) - Math.abs(job.toMs - span.toMs)).slice(0, 3)
+}
+
+/** The sample does not tell when its trouble began, so all jobs of the last minutes fit if they still run. */
+export function newJobs(jobs: readonly Job[], now: Span): Job[] {
+  // cron logs no end.
+  return jobs
+    .filter(({ name, hasEnded, fromMs }) => name !== 'cron' && !hasEnded && fromMs >= now.fromMs - 600_000)
+    .slice(-3)
 }
 
 export function jobText({ name, host, fromMs, toMs, hasEnded, cpuMs }: Job): string {

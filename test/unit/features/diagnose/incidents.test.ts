@@ -21,6 +21,7 @@ test.each([
   ['disk-stall', ['pg-dump.service']],
   ['cpu-quota', ['transcode.service']],
   ['huge-reads', ['/invoices/paid/', '40,000']],
+  ['spread-reads', ['report-export.service']],
   ['write-flood', ['billing', '/invoices/drafts/']],
   ['ended-flood', ['billing', '/invoices/drafts/']],
   ['key-leak', ['billing', '/invoices/locks/']],

@@ -2,18 +2,20 @@ import { bytesText } from '#ui/units.ts'
 import type { Cause, Suspect } from '../../cause.ts'
 import { countOf, hostsOf, longestMs, mostly, rate, type Facts, type Sign } from '../../facts.ts'
 import { busiest } from '../../load.ts'
-import { highest } from '../../numbers.ts'
-import { bursts, overlaps, type Burst } from '../../spans.ts'
+import { highest, ranked, ratio, sum } from '../../numbers.ts'
+import type { HostRecord } from '../../recording.ts'
+import { bursts, during, overlaps, type Burst } from '../../spans.ts'
 import { amountOf, belowText, listText, msText } from '../../wording.ts'
 
 export const hugeReads: Cause = {
   finding: 'huge-reads',
   victimOf: ['disk-stall', 'defragmentation', 'host-paused'],
   find(facts) {
-    const logged = bursts(facts.signs('slow-request', 'slow-answer', 'read-work').filter(isHuge))
+    const huge = facts.signs('slow-request', 'slow-answer', 'read-work').filter(isHuge)
+    const logged = bursts(huge)
       .filter(({ items }) => countOf(items) >= 20 || longestMs(items) >= 1000)
       .map((burst) => ofLog(burst))
-    return logged.some(({ span }) => overlaps(span, facts.now)) ? logged : [...logged, ...ofSample(facts)]
+    return logged.some(({ span }) => overlaps(span, facts.now)) ? logged : [...logged, ...ofSample(facts, huge)]
   },
   next: () => ['let that client read in pages, or watch; behind kube-apiserver, its audit log names the caller'],
 }
@@ -41,15 +43,23 @@ function ofLog(span: Burst<Sign>): Suspect {
   }
 }
 
-/** Reads below 100 ms are not logged. */
-function ofSample(facts: Facts): Suspect[] {
-  return facts.hosts.flatMap((host): Suspect[] => {
-    const [bytes, reads] = [rate(host, 'sentBytes'), rate(host, 'reads')]
-    const isBackup = facts.on(host.name, 'backup').some((sign) => overlaps(sign, facts.now, 120_000))
-    if (bytes < 20e6 || reads < 1 || bytes / reads < 500_000 || rate(host, 'watchEvents') > 5 * reads || isBackup)
-      return []
-    const message = `${busiest(host, 'sentBytes')?.address ?? 'a client'} reads huge ranges from ${host.name}`
-    const evidence = [`${host.name} sends ${bytesText(bytes)} a second, for ${amountOf(reads, 'read')}`]
-    return [{ span: facts.now, hosts: [host.name], certainty: 'likely', message, evidence }]
-  })
+/** Reads below 100 ms are not logged. Most clients spread their reads over the members, so these count together. */
+function ofSample(facts: Facts, logged: readonly Sign[]): Suspect[] {
+  const sending = facts.hosts.filter((host) => sendsHugeAnswers(facts, host))
+  const [bytes, reads] = [sum(sending, (host) => rate(host, 'sentBytes')), sum(sending, (host) => rate(host, 'reads'))]
+  if (bytes < 20e6 || reads < 0.5) return []
+  const hosts = sending.map(({ name }) => name)
+  const clients = sending.flatMap((host) => busiest(host, 'sentBytes') ?? [])
+  // The sample misses short connections, and then a bystander leads.
+  const client = ranked(clients, ({ sentBytes }) => sentBytes).find(({ sentBytes }) => sentBytes >= bytes / reads / 2)
+  const prefix = mostly(during(logged, facts.now, 60_000), 'prefix')
+  const message = `${client?.address ?? 'a client'} reads huge ranges${belowText(prefix)} from ${listText(hosts)}`
+  const evidence = [`etcd sends ${bytesText(bytes)} a second there, and ${bytesText(bytes / reads)} for each read`]
+  return [{ span: facts.now, hosts, certainty: 'likely', message, evidence }]
+}
+
+function sendsHugeAnswers(facts: Facts, host: HostRecord): boolean {
+  const reads = rate(host, 'reads')
+  const isBackup = facts.on(host.name, 'backup').some((sign) => overlaps(sign, facts.now, 120_000))
+  return ratio(rate(host, 'sentBytes'), reads) >= 500_000 && rate(host, 'watchEvents') <= 5 * reads && !isBackup
 }

@@ -11,7 +11,8 @@ export const packetLoss: Cause = {
   victimOf: ['member-down'],
   find: (facts) => [...present(facts), ...past(facts)],
   next: () => [
-    `check the cable, the switch, the firewall and the MTU; for the counters: ${suggest`exec -- ip -s link`}`,
+    `check the cable, the switch and the MTU; for the errors of the interfaces: ${suggest`exec -- ip -s link`}`,
+    'if they have none, look for drops in the firewall of the host, with nft list ruleset or iptables -nvL',
   ],
 }
 
