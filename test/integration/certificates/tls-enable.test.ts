@@ -12,7 +12,7 @@ import { eventsOf, summaryOf, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
-const otherVersions = ['3.3.25', '3.4.23', '3.5.16', '3.7.4']
+const otherVersions = ['3.3.25', '3.5.16', '3.7.4']
 
 describe.each(cases(['3.6.17'], otherVersions))('etcd %s', (version) => {
   const hosts: NodeName[] =

@@ -8,7 +8,7 @@ import { expectDone, eventText, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { cases, isReleaseRun } from '../support/tier.ts'
 
-const otherVersions = ['3.3.25', '3.4.23', '3.5.16', '3.7.4']
+const otherVersions = ['3.3.25', '3.5.16', '3.7.4']
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site
 

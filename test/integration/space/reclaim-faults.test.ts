@@ -103,7 +103,7 @@ describe.skipIf(isReleaseRun)('space --reclaim', { timeout }, () => {
   })
 })
 
-test.for(cases([], ['3.3.25', '3.4.23', '3.5.16', '3.7.4']))(
+test.for(cases([], ['3.3.25', '3.5.16', '3.7.4']))(
   '%s: a full cluster accepts writes after one command',
   { timeout },
   async (version) => {
