@@ -46,7 +46,10 @@ export async function exportForClients(
 
 /** Updates the files of an earlier pause, so that no client gets the previous CA from them. */
 export async function renewHandedOut(session: Session, store: PkiStore, observed: ObservedState): Promise<void> {
-  if (existsSync(join(store.folder, 'clients', 'ca.crt'))) await writeForClients(session, store, observed)
+  const file = join(store.folder, 'clients', 'ca.crt')
+  if (!existsSync(file)) return
+  await writeForClients(session, store, observed)
+  session.emit({ type: 'note', message: `clients without deliver trust both CAs until you give them ${file} again` })
 }
 
 async function writeForClients(

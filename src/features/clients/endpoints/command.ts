@@ -122,12 +122,17 @@ function filesFor(session: LocalSession, options: EndpointsOptions): ClientFiles
   const store = needStore(session)
   const usual = options.dir ?? (program && directories[program])
   if (usual === undefined) return filesInPki(cluster, store, options.client)
-  const clients = candidates(store)
-  const client = options.client ?? clients.find((name) => name === program || clients.length === 1)
+  const client = options.client ?? usualClient(candidates(store), program)
   const dir = options.dir ?? cluster.deliveries?.find((each) => each.client === client)?.directory ?? usual
   // Milvus does not start with TLS but without a certificate.
   const tls = program === 'milvus' ? { ...cluster.tls, mode: 'mutual' as const } : cluster.tls
   return { ...filesIn({ ...cluster, tls }, store, dir, client), dir }
+}
+
+function usualClient(clients: readonly string[], program: Program | undefined): string | undefined {
+  if (clients.length === 1) return clients[0]
+  const isKubernetes = program === 'kube-apiserver' || program === 'kubeadm' || program === 'k3s'
+  return clients.find((name) => name === program) ?? clients.find((name) => isKubernetes && name === 'apiserver')
 }
 
 interface ClientFiles {

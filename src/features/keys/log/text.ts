@@ -89,7 +89,11 @@ function hints(changes: readonly ChangeJson[], args: Suggestion): string[] {
       return compare(hint === worst ? `the deletion of ${keysText(hint.count)}` : 'the last change')
     const { root, namespace } = markedBy(hint)
     const restore = suggest`keys restore --namespace ${namespace} ${rootArguments(root)} --revision ${hint.revisionBefore}`
-    return [...compare(`the deletion of the namespace ${namespace}`), 'to bring it back:', `  ${restore}`]
+    return [
+      ...compare(`the deletion of the namespace ${namespace}`),
+      'to bring it back, if it is still missing:',
+      `  ${restore}`,
+    ]
   })
 }
 

@@ -43,7 +43,8 @@ test('the certificate of Prometheus is never chosen for another program', async 
 
 test('with several clients, --client selects one, and --dir sets the directory of its files', async () => {
   const at = await withClients('apiserver', 'backup')
-  expect(await run(at, '--for', 'kube-apiserver')).toMatchObject({
+  expect((await run(at, '--for', 'kube-apiserver')).stdout).toContain('/apiserver.key')
+  expect(await run(at, '--for', 'patroni')).toMatchObject({
     code: 2,
     stdout: '',
     stderr: expect.stringContaining('--client NAME'),
