@@ -20,9 +20,11 @@ export const hugeReads: Cause = {
   next: () => ['let that client read in pages, or watch; behind kube-apiserver, its audit log names the caller'],
 }
 
+const hugeBytes = 8e6
+
 /** A read that has only waited is a victim, unless its answer is a burden by itself. */
 function isHuge({ kind, operation, keys = 0, bytes = 0 }: Sign): boolean {
-  return kind === 'read-work' ? keys >= 2000 : operation === 'read' && bytes >= 8e6
+  return kind === 'read-work' ? keys >= 2000 : operation === 'read' && bytes >= hugeBytes
 }
 
 function ofLog(span: Burst<Sign>): Suspect {
@@ -47,7 +49,8 @@ function ofLog(span: Burst<Sign>): Suspect {
 function ofSample(facts: Facts, logged: readonly Sign[]): Suspect[] {
   const sending = facts.hosts.filter((host) => sendsHugeAnswers(facts, host))
   const [bytes, reads] = [sum(sending, (host) => rate(host, 'sentBytes')), sum(sending, (host) => rate(host, 'reads'))]
-  if (bytes < 20e6 || reads < 0.5) return []
+  // A few reads are no pattern. An overloaded member sends little, so the size of its answers counts too.
+  if (reads < 0.35 || (bytes < 20e6 && bytes / reads < hugeBytes)) return []
   const hosts = sending.map(({ name }) => name)
   const clients = sending.flatMap((host) => busiest(host, 'sentBytes') ?? [])
   // The sample misses short connections, and then a bystander leads.
