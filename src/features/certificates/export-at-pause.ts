@@ -44,12 +44,16 @@ export async function exportForClients(
   await recordPause(intent, stage, contextOf(session))
 }
 
-/** Updates the files of an earlier pause, so that no client gets the previous CA from them. */
-export async function renewHandedOut(session: Session, store: PkiStore, observed: ObservedState): Promise<void> {
+/** Updates the files of an earlier pause, so that no client gets the previous CA from them. Returns their `ca.crt`. */
+export async function renewHandedOut(
+  session: Session,
+  store: PkiStore,
+  observed: ObservedState,
+): Promise<string | undefined> {
   const file = join(store.folder, 'clients', 'ca.crt')
-  if (!existsSync(file)) return
+  if (!existsSync(file)) return undefined
   await writeForClients(session, store, observed)
-  session.emit({ type: 'note', message: `clients without deliver trust both CAs until you give them ${file} again` })
+  return file
 }
 
 async function writeForClients(

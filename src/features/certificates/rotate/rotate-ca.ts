@@ -156,7 +156,9 @@ async function decide(
         throw error
       })
       if (pausedAt === undefined) {
-        await renewHandedOut(session, after, now)
+        const caFile = await renewHandedOut(session, after, now)
+        if (caFile !== undefined)
+          emit({ type: 'note', message: `clients without deliver trust both CAs until you give them ${caFile} again` })
         emit({ type: 'note', message: doneText(after) })
         await deliver(session, options, 'all')
         return
