@@ -10,7 +10,7 @@ import { hasQuorum, isHealthy } from '#observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { missingUnits } from '#preflight/missing-unit.ts'
 import { checkStartQuorum } from '#preflight/quorum/start.ts'
-import { recordedOperation, checkUnfinished } from '#preflight/unfinished.ts'
+import { recordedOperation, checkUnfinished, waysOut } from '#preflight/unfinished.ts'
 import { unreachable } from '#session/connect.ts'
 import { reachedAmid } from '#session/operation/record.ts'
 import { knownOperation } from '#session/operation/registry.ts'
@@ -55,6 +55,13 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
     if (hasQuorum(cluster, observed)) failOnNewAlarm(observed, after)
     warnOfAlarms(session, after)
     if (session.changed.size === 0) emit({ type: 'note', message: `${[...targets].join(', ')}: already healthy` })
+    if (unfinished !== undefined && typeof own === 'string' && !isHealthy(reached(after, own)))
+      emit({
+        type: 'warning',
+        host: own,
+        message: `this member was not started, as ${unfinished.name} is unfinished`,
+        next: waysOut(unfinished, []),
+      })
     refuse(session, notStartable)
     if (absent.length === 0) return exitCode.done
     throw new DeployError({

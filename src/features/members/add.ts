@@ -1,7 +1,6 @@
 import { exitCode, type ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { EtcdStage } from '#desired/state.ts'
-import type { OperationRecord } from '#engine/operation.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import type { Outcome } from '#engine/run-context.ts'
@@ -10,7 +9,7 @@ import type { NodeName, Cluster } from '#inventory/model.ts'
 import { endpoints } from '#inventory/move.ts'
 import { observeAfterElection } from '#observe/after-election.ts'
 import { membersWithoutData } from '#observe/data/lost-data.ts'
-import { mayBeMember, memberList, nameOf } from '#observe/members.ts'
+import { mayBeMember, memberList, memberOfNode, nameOf } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { checkMembersReachable } from '#preflight/addresses/loopback.ts'
 import { dataGone } from '#preflight/data/missing.ts'
@@ -18,7 +17,7 @@ import { checkNewerData } from '#preflight/data/newer.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
 import { checkHostIsFree } from '#preflight/foreign-host.ts'
 import { nodeProblems } from '#preflight/members/membership.ts'
-import { addedMember, isHalfJoined } from '#preflight/members/partial-join.ts'
+import { isHalfJoined } from '#preflight/members/partial-join.ts'
 import { checkQuorumToAdd } from '#preflight/quorum/members.ts'
 import { beginOperation, suspendIfPossible } from '#session/operation/record.ts'
 import {
@@ -106,7 +105,7 @@ function planOf(
     record: own ?? beginOperation({ name: operationName, args, finish }, suspended),
     check: async () => {
       if (own === undefined && refused.length === 0) await refuseLater(session, later, { observed, suspended })
-      return refused.length > 0 ? refused : checkJoinedData(cluster, { args }, observed)
+      return refused.length > 0 ? refused : checkJoinedData(cluster, name, observed)
     },
     needs: { leadsTo: { ...cluster, nodes }, secrets: own === undefined && progress === 'absent' },
     run: async (_, about) => {
@@ -175,13 +174,8 @@ export function checkNewMember(cluster: Cluster, name: NodeName, observed: Obser
 }
 
 /** A new member has a name once it has started. If its data is lost after that, it must not start again. */
-export function checkJoinedData(
-  cluster: Cluster,
-  operation: Pick<OperationRecord, 'args'>,
-  observed: ObservedState,
-): Problem[] {
-  const name = String(operation.args['node'])
-  const [entry, host] = [addedMember(cluster, operation, observed), reached(observed, name)]
+function checkJoinedData(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
+  const [entry, host] = [memberOfNode(cluster, name, observed), reached(observed, name)]
   if (entry === undefined || entry.name === '' || host === undefined) return []
   return membersWithoutData(cluster, observed).includes(name) ? dataGone(cluster, name, host, { observed }) : []
 }

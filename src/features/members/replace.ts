@@ -15,10 +15,12 @@ import { compareHashes } from '#observe/integrity/compare-hashes.ts'
 import { readHashes } from '#observe/integrity/read-hashes.ts'
 import { isHealthy, isRemoved, memberList } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
+import { endsWithReplacement } from '#preflight/data/replacement.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
 import { nodeProblems } from '#preflight/members/membership.ts'
 import { byHand, toBeFeared } from '#preflight/members/pending-cleanup.ts'
 import { checkQuorumToReplace, withoutList } from '#preflight/quorum/members.ts'
+import { unfinishedOperation } from '#preflight/unfinished.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
@@ -30,7 +32,6 @@ import { reportEndpoints } from '#session/print-cluster.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
 import { amongMembers } from '#session/without-new-nodes.ts'
-import { checkJoinedData } from './add.ts'
 import { replacementStages } from './recorded.ts'
 import { memberNamed } from './removed-member.ts'
 import { checkRemaining, replaceAndDisarm } from './repair.ts'
@@ -61,7 +62,10 @@ export function memberReplace(name: string, options: ReplaceOptions, confirmFoun
       // The old member has not left yet, so only the address that `--with` wrote must be restored.
       cancellation: { undo: (record) => takeMovesBack(session, movesRecorded(record)) },
       observe: () => observeAfterElection(session),
-      suspend: suspendIfPossible,
+      suspend: (other, observed) =>
+        endsWithReplacement(session.cluster, other, name, observed)
+          ? (other.suspended ?? 'nothing')
+          : suspendIfPossible(other),
       decide: (found) => Promise.resolve(planOf(session, options, name, found)),
     })
   }
@@ -87,16 +91,17 @@ async function confirmReplacement(
 
 function planOf(session: Session, options: ReplaceOptions, name: string, found: BeforeRun): Plan {
   const { cluster, emit, ask } = session
-  const { observed, own, suspended, wasClaimed } = found
+  const { observed, own: begun, suspended, wasClaimed } = found
   const node = nodeNamed(cluster, name)
-  if (own !== undefined) refuse(session, checkSameAddress(node, options.with, own))
+  const own = begun && endsWithReplacement(cluster, begun, name, observed) ? undefined : begun
+  if (begun !== undefined) refuse(session, checkSameAddress(node, options.with, begun))
   const record = own ?? newRecord(session, options, name, found)
   const moves = movesRecorded(record)
   let differs = false
   return {
     record,
     check: async () => {
-      if (own !== undefined) return checkJoinedData(cluster, own, observed)
+      if (own !== undefined) return []
       const problems = await problemsOf(session, name, moves, { observed, suspended })
       if (problems.length > 0) return problems
       const hashes = await readHashes(session, observed)
@@ -164,7 +169,9 @@ async function problemsOf(
   if (refused.length > 0) return refused
   if (moves.length > 0) await refuseUnsayable(cluster, moves)
   const among = amongMembers({ ...session, cluster: moved(cluster, moves) }, name, observed)
-  await refuseEarly(among, undefined, { joins: name, operation: suspended?.name ?? operationName })
+  // `runOperation` has decided that an unfinished operation is suspended or ended.
+  const operation = (unfinishedOperation(observed, undefined) ?? suspended)?.name ?? operationName
+  await refuseEarly(among, undefined, { joins: name, operation })
   return []
 }
 

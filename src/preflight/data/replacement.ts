@@ -1,21 +1,25 @@
 import { suggest } from '#base/suggest.ts'
 import { traitsOf } from '#engine/operation-traits.ts'
-import { finishCommand } from '#engine/operation.ts'
+import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { membersWithoutData } from '#observe/data/lost-data.ts'
 import { memberOfNode } from '#observe/members.ts'
 import type { ObservedState } from '#observe/state.ts'
-import { hasJoined } from '../members/partial-join.ts'
+import { addedMember, hasJoined } from '../members/partial-join.ts'
 import { abortLine, unfinishedOperation } from '../unfinished.ts'
 
 /**
- * Advises how to replace a member that has lost its data. An unfinished operation or a second such member refuses
+ * Advises how to replace a member that has lost its data. Most unfinished operations and a second such member refuse
  * `member replace`, but not `member remove`.
  */
 export function replacement(cluster: Cluster, name: NodeName, observed: ObservedState): string {
   const [replace, remove] = [suggest`member replace ${name}`, suggest`member remove ${name}`]
   const operation = unfinishedOperation(observed, undefined)
-  if (operation === undefined || traitsOf(operation).isSuspendable === true) {
+  if (
+    operation === undefined ||
+    traitsOf(operation).isSuspendable === true ||
+    endsWithReplacement(cluster, operation, name, observed)
+  ) {
     const isOneOfSeveral = membersWithoutData(cluster, observed).some((other) => other !== name)
     return isOneOfSeveral ? `${remove}, and add the member again when the others are healthy` : replace
   }
@@ -27,4 +31,20 @@ export function replacement(cluster: Cluster, name: NodeName, observed: Observed
   if (node === name || hasJoined(cluster, operation, observed)) return `${remove}, and add the member again`
   // If it is too late for `--abort`, its refusal names the command that ends the operation.
   return `first end ${operation.name} with ${abortLine(operation) ?? finishCommand(operation)}, then ${replace}`
+}
+
+/**
+ * Whether a new `member replace NAME` takes the place of this unfinished join, which cannot end without that member's
+ * data. Either it is the new member itself, or the new one votes already, and the replacement updates the files.
+ */
+export function endsWithReplacement(
+  cluster: Cluster,
+  operation: OperationRecord,
+  name: NodeName,
+  observed: ObservedState,
+): boolean {
+  if (!membersWithoutData(cluster, observed).includes(name)) return false
+  // A new member has no name, and needs no data, until its first start.
+  if (operation.args['node'] === name) return Boolean(addedMember(cluster, operation, observed)?.name)
+  return operation.name === 'member add' && hasJoined(cluster, operation, observed)
 }

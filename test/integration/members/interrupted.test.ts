@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { suggestionsOf } from '../../instruments/check-suggestions.ts'
 import { labReset, labWipe, type NodeName } from '../../lab/lab.ts'
 import { versionOn } from '../support/releases.ts'
-import { eventText, expectDone } from '../support/run-events.ts'
+import { eventText, expectDone, problemText } from '../support/run-events.ts'
 import { newSite, tarballOf, type Site } from '../support/site.ts'
 import { nodesOf } from './members.ts'
 
@@ -25,6 +25,17 @@ test('the same command resumes an add of two members at the second', async () =>
   await expectDone(site.run(['plan', '--detailed-exitcode']))
 })
 
+test('member replace ends an add after whose vote another member has lost its data', { timeout: 300_000 }, async () => {
+  await labReset(['node4'])
+  site.edit({ nodes: nodesOf(...hosts, 'node4') })
+  expect((await site.run(['member add', 'node4'], { killAfter: '"change-end".*a voter' })).signal).toBe('SIGKILL')
+  await labWipe('node2')
+  await expectDone(site.run(['member replace', 'node2', '--yes', '--no-snapshot']))
+  await expectDone(site.run(['plan', '--detailed-exitcode']))
+  await expectDone(site.run(['member remove', 'node4', '--yes', '--no-snapshot']))
+  site.edit({ nodes: nodesOf(...hosts) })
+})
+
 test('the advice leads out of an upgrade during which a host was reinstalled', { timeout: 300_000 }, async () => {
   site.edit({ binaries: { file: await tarballOf('3.7.4') } })
   const upgrade = ['upgrade', '3.7.4', '--yes', '--no-snapshot']
@@ -36,6 +47,27 @@ test('the advice leads out of an upgrade during which a host was reinstalled', {
   await expectDone(site.run(['member remove', 'node3', '--yes', '--no-snapshot']))
   await expectDone(site.run([...upgrade, '--allow-downtime']))
   site.edit({ version: '3.7.4' })
-  await expectDone(site.run(['member add', 'node3', '--yes']))
-  for (const host of hosts) expect(await versionOn(host)).toBe('3.7.4')
 })
+
+test(
+  'member replace ends an add, and also its own run, whose new member has lost its data',
+  { timeout: 400_000 },
+  async () => {
+    const [add, replace] = [
+      ['member add', 'node3', '--yes'],
+      ['member replace', 'node3', '--yes', '--no-snapshot'],
+    ]
+    expect((await site.run(add, { killAfter: '"change-end".*start the member' })).signal).toBe('SIGKILL')
+    await labWipe('node3')
+    const refused = await site.run(add)
+    expect(problemText(refused)).toContain('member replace node3')
+    expect(eventText(await site.run('start'))).toContain('not started, as member add is unfinished')
+
+    const killed = await site.run(replace, { killAfter: '"change-end".*a voter' })
+    expect(killed.signal, eventText(killed)).toBe('SIGKILL')
+    await labWipe('node3')
+    await expectDone(site.run(replace))
+    await expectDone(site.run(['plan', '--detailed-exitcode']))
+    for (const host of hosts) expect(await versionOn(host)).toBe('3.7.4')
+  },
+)
