@@ -25,7 +25,7 @@ export interface CommandTraits {
   /**
    * How it uses the shared state, which by default is fetched first and stored with the first change.
    * - `with the first probe`: scripts run the command often, so the check for a newer state takes no round trip.
-   * - `required`: the command runs unattended, where a warning about the state would not be read.
+   * - `required`: a warning is not enough, as the command runs unattended, or would misjudge an old `pki/`.
    * - `proven first`: it changes `pki/` before any stage that would check whether the state can be stored.
    * - `locked`: its result leaves the controller, although it changes no host.
    * - `own`: it works on the state itself.

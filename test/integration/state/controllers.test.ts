@@ -197,6 +197,8 @@ test('a new directory takes over with an address, a key and the passphrase, and 
   await unpackWithAge(Buffer.from(await hostOutput('node1', `base64 ${stateFile}`), 'base64'), second, unpacked)
   expect(readFileSync(join(unpacked, 'inventory/inventory.ts'), 'utf8')).toContain('read by cem')
   expectCode(await ben.run('maintain'), 'passphrase-wrong')
+  // A colleague may have issued it since.
+  expectCode(await ben.run(['certs revoke', 'unknown']), 'passphrase-wrong')
   ben.env[variable] = second
   await expectDone(ben.run('up'))
 })

@@ -57,7 +57,7 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     )
     .action(async (name, options) => end(await (await import('./export.ts')).certsExport(name, options)))
 
-  const revoke = declareCommand(certs, 'revoke', { kind: 'renews', connectMs: 10_000 })
+  const revoke = declareCommand(certs, 'revoke', { kind: 'renews', sharedState: 'required', connectMs: 10_000 })
   basic(revoke, ['certs revoke backup --reason keyCompromise', 'certs revoke 5F2A…'])
     .description('revoke a certificate; members then reject it for new connections')
     .argument('<name-or-serial>', 'name of a client or member, or the serial number of one certificate')

@@ -57,6 +57,7 @@ export async function workingCluster(written: Cluster, command: string | undefin
 
 export async function fetch(session: FetchingSession, command: string): Promise<void> {
   const obstacle = await obstacleOf(session, partsOf(session, command))
+  if (obstacle !== undefined && commandTraits(command).sharedState === 'required') throw obstacle
   if (obstacle !== undefined) warnOfObstacle(session, obstacle)
   warnIfOutdated(session.emit, await standingAfterFetch(session.cluster, command))
 }
