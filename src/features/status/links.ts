@@ -18,7 +18,10 @@ export function links(
   // The metric is missing in old versions, but also if all connections fail. Only the version distinguishes the two
   // cases.
   if (metrics.activePeers.size === 0 && (status === undefined || !atLeast(status.version, '3.4')))
-    return { links: null, linksNotSeen: `etcd ${status?.version ?? ''} has no metric for them` }
+    return {
+      links: null,
+      linksNotSeen: status ? `etcd ${status.version} has no metric for them` : 'it does not answer',
+    }
   const others = all.filter(({ entry }) => entry !== undefined && entry.id !== member.entry?.id)
   // After a short break, etcd counts a peer as inactive until it connects to it again, although the other connections
   // work. But a peer may take 10 s to reject a connection, which then looks like a working one.

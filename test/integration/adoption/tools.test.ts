@@ -41,7 +41,7 @@ function afterDebian(site: () => FoundSite, [host]: Hosts): void {
 
   test('without the hold, a purge deletes the data', async () => {
     await apt('purge')
-    expect((await site().run('status')).stdout).toMatch(/deleted/)
+    await expectDataGone(site())
   })
 }
 
@@ -68,7 +68,7 @@ function afterEtcdadm(site: () => FoundSite): void {
 
   test('etcdadm reset deletes the data, as the program warns', async () => {
     await site().found.later?.['etcdadm reset']?.('node1')
-    expect((await site().run('status')).stdout).toMatch(/deleted/)
+    await expectDataGone(site())
   })
 }
 
@@ -90,4 +90,10 @@ function afterKubeadm(site: () => FoundSite, hosts: Hosts): void {
     const status = await site().run('status')
     expect(status.stdout).toMatch(/deleted/)
   })
+}
+
+/** etcd notices a deletion within 30 s, and exits. cluster/deleted-data.test.ts tests the time before that. */
+async function expectDataGone(site: FoundSite): Promise<void> {
+  const status = async (): Promise<string> => (await site.run('status')).stdout
+  await expect.poll(status, { timeout: 90_000, interval: 5000 }).toContain('"code":"data-missing"')
 }
