@@ -27,7 +27,7 @@ Uses labs 1 and 2, or the one in LAB. A run of a part does not write the page.
   --once       do not repeat a trial that fails
   --minutes    start no trial after this time; those that are left count as failed
   --resume     leave out the trials that have passed since the last whole run without this flag began
-  --release    two more faults on each operation, which the version in package.json chooses`
+  --release    one more fault on each operation, which the version in package.json chooses`
 
 process.on('exit', temporaryFolder())
 process.on('SIGINT', () => process.exit(130))

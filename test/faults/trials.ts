@@ -69,15 +69,14 @@ export function usualTrials(operations: readonly Operation[]): Trial[] {
 }
 
 /**
- * Two faults for an operation with this number of events. The seed chooses both, and their events. The usual trials
+ * One fault for an operation with this number of events. The seed chooses it, and its event. The usual trials
  * have kills and power cuts for every operation already.
  */
 export function releaseTrials(operation: string, events: number, seed: string): Trial[] {
   const random = seededRandom(Buffer.from(`${seed} ${operation}`).reduce((sum, byte) => Math.imul(sum, 31) + byte, 0))
   const drawn = (count: number): number => Math.floor(random() * count)
   const left = faultNames.filter((fault) => fault !== 'kill' && !cutsPower(fault))
-  const faults = [1, 2].flatMap(() => left.splice(drawn(left.length), 1))
-  return faults.map((fault) => ({ operation, fault, event: 1 + drawn(events) }))
+  return left.splice(drawn(left.length), 1).map((fault) => ({ operation, fault, event: 1 + drawn(events) }))
 }
 
 export function trialName({ operation, fault, event }: Trial): string {

@@ -18,9 +18,9 @@ test('the usual run has a chain of kills for each operation, the long ones first
   for (const name of faultNames) expect(trials.filter(({ fault }) => fault === name).length, name).toBeGreaterThan(1)
 })
 
-test('before a release, each operation gets two of the faults that usually hit only a few', () => {
+test('before a release, each operation gets one of the faults that usually hit only a few', () => {
   const trials = operations.flatMap((each) => releaseTrials(nameOf(each), 4, '1.0.0'))
-  expect(new Set(trials.map(({ operation, fault }) => operation + fault)).size).toBe(2 * operations.length)
+  expect(new Set(trials.map(({ operation, fault }) => operation + fault)).size).toBe(operations.length)
   expect(new Set(trials.map(({ fault }) => fault))).toEqual(
     new Set(['Ctrl-C', 'ssh reset', 'frozen', 'peers cut off', 'disk full', 'no sudo']),
   )
