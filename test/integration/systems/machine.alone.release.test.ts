@@ -22,7 +22,7 @@ beforeAll(async () => {
     architecture: 'amd64',
     packages: ['firewalld', 'polkitd', 'dbus-user-session'],
   })
-  console.log(await machine.output('uname -r; systemctl --version | head -n 1; ssh -V 2>&1'))
+  console.log(await machine.output('uname -r; systemctl --version | head -n 1; sshd -V 2>&1'))
   expect(await machine.output('stat -fc %T /sys/fs/cgroup')).toBe('cgroup2fs\n')
   site = await newSite({ nodes: ['node1', 'node2', 'node3'] })
   site.edit({ ssh: { ...site.inventory.ssh, timeouts } })
