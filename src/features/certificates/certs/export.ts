@@ -27,7 +27,10 @@ export function certsExport(name: string, options: ExportOptions): Promise<ExitC
     const store = needStore(session)
     const leaf = newestOf(store, name)
     if (leaf === undefined) {
-      const next = `to issue one: ${suggest`certs issue ${name}`}`
+      const next = [
+        ...(session.cluster.state === undefined ? [] : [`if a colleague has issued it: ${suggest`state fetch`}`]),
+        `to issue one: ${suggest`certs issue ${name}`}`,
+      ]
       throw usageError(`there is no client certificate ${name}`, next)
     }
     if (store.isRevoked(leaf.serial)) session.printNote(`${name} is revoked: members reject it`)
