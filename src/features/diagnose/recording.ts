@@ -166,7 +166,7 @@ export const recordingSchema = z.object({
   compactsItself: z.boolean(),
   /** The machines to which the inventory delivers the certificate of a client. */
   deliveries: list(z.object({ client: word, machine: word }), 10_000),
-  history: list(z.object({ atMs: time, command: is.matching(/^[a-z-]{1,20}$/) }), 1000),
+  history: list(z.object({ atMs: time, command: is.matching(/^[a-z-]{1,20}(?: [a-z-]{1,20})?$/) }), 1000),
 })
 
 export type Recording = z.infer<typeof recordingSchema>

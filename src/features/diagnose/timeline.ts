@@ -5,14 +5,16 @@ import { jobsAround, jobText, type Job } from './signs/jobs.ts'
 import { bursts, lengthMs, type Span } from './spans.ts'
 import { effectsText, msText } from './wording.ts'
 
+const [stopped, started] = ['etcd was stopped', 'etcd started']
+
 const shown: readonly (readonly [EventKind, TimelineEntry['kind'], string])[] = [
   ['boot', 'host', 'the host booted'],
   ['oom-kill', 'host', 'the OOM killer ended a process'],
   ['disk-error', 'host', 'a disk reported errors'],
   ['link-down', 'host', 'a network link went down'],
-  ['stop', 'member', 'etcd was stopped'],
+  ['stop', 'member', stopped],
   ['exit', 'member', 'etcd ended'],
-  ['start', 'member', 'etcd started'],
+  ['start', 'member', started],
   ['defrag-begin', 'member', 'a defragmentation began'],
   ['backup', 'member', 'a client saved a snapshot'],
   ['no-space', 'member', 'the database reached its quota'],
@@ -33,7 +35,7 @@ export function timelineOf(facts: Facts, jobs: readonly Job[], episodes: readonl
     return effects === '' ? [] : entry(span.fromMs, 'incident', null, `${effects} within ${length}`)
   })
   return [
-    ...logged,
+    ...[...Map.groupBy(logged.toSorted(byTime), ({ host }) => host).values()].flatMap(withRestarts),
     ...incidents,
     ...facts.leaders.map(({ atMs, peer, number }) =>
       entry(atMs, 'leader', peer ?? null, `new leader, in term ${number}`),
@@ -42,7 +44,23 @@ export function timelineOf(facts: Facts, jobs: readonly Job[], episodes: readonl
     ...facts.recording.history.map(({ atMs, command }) =>
       entry(atMs, 'command', null, `an administrator ran "${command}"`),
     ),
-  ].toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time))
+  ].toSorted(byTime)
+}
+
+/** Joins a stop and a quick start of one host, so that a rolling restart does not fill the table. */
+function withRestarts(entries: readonly TimelineEntry[]): TimelineEntry[] {
+  return entries.flatMap((each, index) => {
+    if (isRestart(entries[index - 1], each)) return []
+    return isRestart(each, entries[index + 1]) ? { ...each, text: 'etcd was restarted' } : each
+  })
+}
+
+function isRestart(first: TimelineEntry | undefined, second: TimelineEntry | undefined): boolean {
+  return first?.text.startsWith(stopped) === true && second?.text === started && byTime(second, first) < 10_000
+}
+
+function byTime(a: TimelineEntry, b: TimelineEntry): number {
+  return Date.parse(a.time) - Date.parse(b.time)
 }
 
 function entry(atMs: number, kind: TimelineEntry['kind'], host: string | null, text: string): TimelineEntry {

@@ -9,6 +9,7 @@ import { clients, members, put, Scene } from '../../incidents/scene.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { newCluster } from '../support/new-cluster.ts'
+import { expectDone } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 
 // A busy machine adds true findings of its own, so these tests never expect that there is no other one. The unit tests
@@ -25,6 +26,8 @@ afterAll(async () => {
 })
 
 test('diagnose names a crash and a writer, and its file gives the same answer without any secret', async () => {
+  await expectDone(runEtcdDeploy(['certs', 'issue', 'planted'], { cwd: site.folder, timeoutMs: 60_000 }))
+  await expectDone(site.run(['certs revoke', 'planted', '--yes']))
   const scene = new Scene(site)
   onTestFinished(() => scene.end())
   await hostOutput('node3', 'systemctl kill -s KILL etcd; sleep 1; systemctl start etcd')
@@ -44,6 +47,7 @@ test('diagnose names a crash and a writer, and its file gives the same answer wi
   expect(findings).toContainEqual(expect.objectContaining({ code: 'member-crashed', hosts: ['node3'] }))
   expect(load.writers?.[0]).toMatchObject({ client: 'billing', prefix: '/invoices/drafts/' })
   expect(timeline.map(({ kind }) => kind)).toEqual(expect.arrayContaining(['command', 'member']))
+  expect(timeline.map(({ text }) => text)).toContain('an administrator ran "certs revoke"')
   expect(await processes()).toEqual(before)
 
   expect(await hostOutput('node1', 'journalctl -u etcd -o cat')).toContain('planted-name')

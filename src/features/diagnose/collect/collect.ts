@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { combineErrors, DeployError } from '#base/errors.ts'
 import { plainWord } from '#base/plain-word.ts'
+import { declaredCommands } from '#engine/command-traits.ts'
 import { hostOf } from '#engine/observe.ts'
 import { task } from '#engine/task.ts'
 import { mergeHistories, readHistories } from '#features/history/api.ts'
@@ -194,7 +195,9 @@ async function readHistory(session: Session, visits: readonly Visit[]): Promise<
   const { outputs } = await readHistories(session, 10_000)
   if (outputs.length === 0) for (const { record } of visits) record.gaps.push('history')
   return mergeHistories(outputs).flatMap(({ time, command: line }) => {
-    const command = /^(?:etcd-deploy )?([a-z][a-z-]{0,19})(?: |$)/.exec(line)?.[1]
+    const [, first, second] = /^(?:etcd-deploy )?([a-z][a-z-]{0,19})(?: (\S*)|$)/.exec(line) ?? []
+    // Any other second word is an argument, which a recording must not have.
+    const command = declaredCommands().has(`${first} ${second}`) ? `${first} ${second}` : first
     return command === undefined ? [] : [{ atMs: Date.parse(time), command }]
   })
 }

@@ -51,3 +51,13 @@ test.each(['logins', 'slow-disk', 'thin-link', 'two-causes'])(
       )
   },
 )
+
+test('the timeline has one line for each restart, but still shows a crash', async () => {
+  const [rolled, killed] = await Promise.all(
+    ['restart', 'killed'].map(async (name) =>
+      conclude(await recorded(name)).timeline.flatMap(({ kind, text }) => (kind === 'member' ? text : [])),
+    ),
+  )
+  expect(rolled).toEqual(['etcd was restarted', 'etcd was restarted', 'etcd was restarted'])
+  expect(killed?.join()).toMatch(/etcd ended.*etcd started/)
+})
