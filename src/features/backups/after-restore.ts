@@ -27,7 +27,7 @@ export async function backUpAfterRestore(session: Session, { request, from = '' 
     // A host without a backup begins its journal at the present revision. After the backup, that would leave revisions
     // that only the first host saves, and its loss would make all later journals useless.
     const others = connectedHosts(session).filter((name) => name !== host)
-    if (others.length > 0) await saveJournal(session, others)
+    await saveJournal(session, others)
     await saveOn(session, host, [request, ...sourceTime].join(' '))
   } catch (error) {
     if (!signal.aborted && !(error instanceof DeployError)) throw error

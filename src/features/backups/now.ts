@@ -27,7 +27,7 @@ export function backupNow(options: ChangeOptions): Promise<ExitCode> {
       }
     }
     const hosts = connectedHosts(session).filter((name) => session.on?.has(name) !== false)
-    if (hosts.length > 0 && !(await saveJournal(session, hosts)))
+    if (!(await saveJournal(session, hosts)))
       errors.push(
         new DeployError({
           code: 'journal-failed',

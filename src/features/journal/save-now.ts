@@ -16,7 +16,7 @@ export async function saveJournal(
 ): Promise<boolean> {
   const { cluster, connections, signal, emit } = session
   const everyS = cluster.backup?.journalS
-  if (everyS === undefined) return true
+  if (everyS === undefined || hosts.length === 0) return true
   const what = 'save the journal'
   const saveOn = async (host: string): Promise<boolean> => {
     const script = { text: saveNow, args: [journalUnit(cluster), String(turnS(cluster, host, everyS))] }

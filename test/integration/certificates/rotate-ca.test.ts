@@ -116,6 +116,7 @@ test(
     await expectAccepted(hosts, await tlsOf(elsewhere, 'app'))
     // Clients that get this file from now on must not trust the previous CA.
     expect(clientFile(elsewhere, 'ca.crt').match(/BEGIN CERTIFICATE/g)).toHaveLength(1)
+    expect(notesOf(third)).toContain('trust both CAs until you give them')
     await expectNothingUnfinished(elsewhere)
 
     const overdue = await elsewhere.run([...begin, '--continue'])

@@ -21,10 +21,13 @@ export const clusterMoves: readonly Move[] = [
     commands: { up: 2 },
     async play(turn) {
       await turn.reach(['up'])
-      const { changed, commands } = summaryOf(await turn.reach(['up']))
+      let { changed, commands } = summaryOf(await turn.reach(['up']))
       // A certificate may have become due in between.
-      const counts = changed.length === 0 ? Object.entries(commands) : []
-      failIfAny(counts.map(([host, count]) => count > 2 && `up has needed ${count} commands on ${host} for nothing`))
+      if (changed.length > 0) ({ changed, commands } = summaryOf(await turn.reach(['up'])))
+      failIfAny([
+        ...changed.map((host) => `up has changed ${host} again`),
+        ...Object.entries(commands).map(([host, count]) => count > 2 && `up has needed ${count} commands on ${host}`),
+      ])
     },
   },
   {
