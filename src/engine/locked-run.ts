@@ -222,7 +222,10 @@ function countAttempt<S>(applied: Map<string, number>, change: Change<S>): void 
     host: change.host,
     tried: change.what,
     answered: change.diff ?? change.why,
-    next: 'compare the difference above with the host: another program may revert the change, or the host may not support it',
+    next:
+      change.waits === true
+        ? `the host may be overloaded, so that its member answers only at times; to find out: ${suggest`diagnose`}`
+        : 'compare the difference above with the host: another program may revert the change, or the host may not support it',
   })
 }
 
