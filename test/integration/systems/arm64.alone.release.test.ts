@@ -11,7 +11,7 @@ import { startMachine, type Machine } from '../../lab/systems/machine.ts'
 import { makeController } from './controller.ts'
 
 // One emulated machine is both the controller and the host.
-const timeout = 1_200_000
+const timeout = 1_800_000
 const version = '3.5.16'
 const folder = mkdtempSync(join(tmpdir(), 'etcd-deploy-test-'))
 let machine: Machine
@@ -19,7 +19,7 @@ let machine: Machine
 beforeAll(async () => {
   await labReset(['node1'])
   await debianRelease(version, 'trixie', folder, 'arm64')
-  machine = await startMachine('node1', { suite: 'trixie', architecture: 'arm64', packages: [] })
+  machine = await startMachine('node1', { suite: 'trixie', architecture: 'arm64', packages: [] }, { hasOwnTime: true })
   const file = tarballName(version, 'arm64')
   await machine.copy([join(folder, file)], '.', 'deploy')
   const nodes = { node1: { address: labHost('node1').address } }

@@ -27,8 +27,11 @@ const emulators = {
   arm64: { name: 'aarch64', debianPackage: 'qemu-system-arm', board: 'virt', cpu: 'cortex-a72', console: 'ttyAMA0' },
 } as const
 
-/** Puts an emulated machine with its own kernel in the place of a host of the lab, with its address, users and keys. */
-export async function startMachine(host: NodeName, system: System): Promise<Machine> {
+/**
+ * Puts an emulated machine with its own kernel in the place of a host of the lab, with its address, users and keys.
+ * `hasOwnTime`: its clock counts instructions, so that its programs meet their deadlines, but fall behind other hosts.
+ */
+export async function startMachine(host: NodeName, system: System, { hasOwnTime = false } = {}): Promise<Machine> {
   const { name, debianPackage } = emulators[system.architecture]
   await needProgram(`qemu-system-${name}`, debianPackage)
   const folder = mkdtempSync(join(tmpdir(), 'etcd-lab-machine-'))
@@ -40,6 +43,7 @@ export async function startMachine(host: NodeName, system: System): Promise<Mach
   await mustRun('ip', ['link', 'set', tap, 'master', lab.LAB_BRIDGE, 'up'])
   // The machine must not outlive a test that is killed.
   const command = ['--pdeathsig=KILL', `qemu-system-${name}`, ...hardwareOf(system, folder, tap)]
+  if (hasOwnTime) command.push('-icount', 'shift=0')
   const qemu = spawn('setpriv', command, { cwd: folder, stdio: ['ignore', 'ignore', 'inherit'] })
   const ended = once(qemu, 'close')
   const { address } = labHost(host)
