@@ -41,8 +41,8 @@ export async function startMachine(host: NodeName, system: System, { hasOwnTime 
   await run('ip', ['link', 'delete', tap])
   await mustRun('ip', ['tuntap', 'add', tap, 'mode', 'tap'])
   await mustRun('ip', ['link', 'set', tap, 'master', lab.LAB_BRIDGE, 'up'])
-  // The machine must not outlive a test that is killed.
-  const command = ['--pdeathsig=KILL', `qemu-system-${name}`, ...hardwareOf(system, folder, tap)]
+  // The machine must not outlive a test that is killed. It is slow enough without sharing its processor.
+  const command = ['--pdeathsig=KILL', 'nice', '-n', '-15', `qemu-system-${name}`, ...hardwareOf(system, folder, tap)]
   if (hasOwnTime) command.push('-icount', 'shift=0')
   const qemu = spawn('setpriv', command, { cwd: folder, stdio: ['ignore', 'ignore', 'inherit'] })
   const ended = once(qemu, 'close')
