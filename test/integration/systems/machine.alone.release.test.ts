@@ -48,7 +48,7 @@ test('exec reboots the machine, and clients do not notice', { timeout }, async (
   // The handshakes of clients would take all the time of the emulated processor.
   const clients = await clientsOf(site)
   const endpoints = clients.endpoints.filter(({ name }) => name !== 'node3')
-  const recorder = await startRecorder({ ...clients, endpoints, writers: 1, readersPerEndpoint: 1, rate: 0.01 })
+  const recorder = await startRecorder({ ...clients, endpoints, writers: 1, rate: 0.01 })
   onTestFinished(() => recorder.abandon())
   await expectDone(site.run(['exec', '--rolling', '--reboot', '--on', 'node3', '--yes'], slowly))
   expect(await bootId()).not.toBe(before)
