@@ -87,5 +87,5 @@ test('a run resumes with the trials that have not passed, until a whole one begi
 test('a run for a release gives no faults to an operation that fails without them', async () => {
   const release = { seed: 'one', operations: ['restart', 'down'], isWanted: () => true }
   const outcomes = await runRelease(release, twoLabs({ 'down · none': 2 }))
-  expect(outcomes.map(({ trial }) => trial.operation)).toEqual(['restart', 'down', 'restart', 'restart'])
+  expect(outcomes.map(({ trial }) => trial.operation)).toEqual(['restart', 'down', 'restart'])
 })
