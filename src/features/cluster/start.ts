@@ -55,7 +55,7 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
     if (hasQuorum(cluster, observed)) failOnNewAlarm(observed, after)
     warnOfAlarms(session, after)
     if (session.changed.size === 0) emit({ type: 'note', message: `${[...targets].join(', ')}: already healthy` })
-    if (unfinished !== undefined && typeof own === 'string' && !isHealthy(reached(after, own)))
+    if (unfinished !== undefined && typeof own === 'string' && reached(after, own)?.process === undefined)
       emit({
         type: 'warning',
         host: own,

@@ -47,6 +47,8 @@ test('the advice leads out of an upgrade during which a host was reinstalled', {
   await expectDone(site.run(['member remove', 'node3', '--yes', '--no-snapshot']))
   await expectDone(site.run([...upgrade, '--allow-downtime']))
   site.edit({ version: '3.7.4' })
+  await expectDone(site.run(['member add', 'node3', '--yes']))
+  for (const host of hosts) expect(await versionOn(host)).toBe('3.7.4')
 })
 
 test(
@@ -57,7 +59,10 @@ test(
       ['member add', 'node3', '--yes'],
       ['member replace', 'node3', '--yes', '--no-snapshot'],
     ]
+    await expectDone(site.run(['member remove', 'node3', '--yes', '--no-snapshot']))
+    site.edit({ nodes: nodesOf(...hosts) })
     expect((await site.run(add, { killAfter: '"change-end".*start the member' })).signal).toBe('SIGKILL')
+    expect(eventText(await site.run('start'))).not.toContain('not started')
     await labWipe('node3')
     const refused = await site.run(add)
     expect(problemText(refused)).toContain('member replace node3')
@@ -68,6 +73,5 @@ test(
     await labWipe('node3')
     await expectDone(site.run(replace))
     await expectDone(site.run(['plan', '--detailed-exitcode']))
-    for (const host of hosts) expect(await versionOn(host)).toBe('3.7.4')
   },
 )
