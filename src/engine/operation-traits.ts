@@ -8,6 +8,8 @@ export interface OperationTraits {
   keepsMembers?: true
   /** Other operations may suspend it, as `pki/` records what the members need meanwhile. */
   isSuspendable?: true
+  /** `member replace` may suspend it, as it changes no file of a member. */
+  allowsReplacement?: true
   /** It stops members itself, and starts them when it resumes. */
   stopsMembers?: true
   /** A host may be at the old or the new address of `args.moves`. */

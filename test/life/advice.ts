@@ -79,6 +79,7 @@ function answerOfStatus(status: ClusterStatus, { isAuthOn, isPaused }: Pick<Mode
   const { members, drift, certificatesDue } = status
   const isWaiting = isPaused && status.operation?.name.startsWith('rotate-certs') === true
   const warnings = status.warnings.filter(({ code }) => isAuthOn || code !== 'auth-off')
+  const clientCertificates = status.clientCertificates?.filter(({ due }) => due)
   const findings = [
     ...(isWaiting || status.operation === null ? [] : [status.operation]),
     ...(isWaiting ? [] : drift.refused),
@@ -98,7 +99,7 @@ function answerOfStatus(status: ClusterStatus, { isAuthOn, isPaused }: Pick<Mode
     suggestions: [
       ...suggestionsIn(findings),
       ...implied,
-      ...suggestionsIn({ ...status, warnings, operation: null, drift: null }),
+      ...suggestionsIn({ ...status, warnings, clientCertificates, operation: null, drift: null }),
     ],
     text: JSON.stringify([findings, drift.changes, certificatesDue, warnings]),
   }

@@ -7,6 +7,7 @@ export const exec: Feature = {
   operations: {
     'exec --rolling': {
       keepsMembers: true,
+      allowsReplacement: true,
       stopsMembers: true,
       abortDoes: 'skip the remaining hosts, and start the stopped member',
       claim: rollingClaim,

@@ -15,7 +15,7 @@ import { compareHashes } from '#observe/integrity/compare-hashes.ts'
 import { readHashes } from '#observe/integrity/read-hashes.ts'
 import { isHealthy, isRemoved, memberList } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
-import { endsWithReplacement } from '#preflight/data/replacement.ts'
+import { duringReplacement, endsWithReplacement } from '#preflight/data/replacement.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
 import { nodeProblems } from '#preflight/members/membership.ts'
 import { byHand, toBeFeared } from '#preflight/members/pending-cleanup.ts'
@@ -25,7 +25,7 @@ import { unreachableProblems } from '#preflight/unreachable.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
 import { confirmedIf, type Verdict } from '#session/operation/claims.ts'
-import { beginOperation, suspendIfPossible } from '#session/operation/record.ts'
+import { beginOperation } from '#session/operation/record.ts'
 import { movesRecorded } from '#session/operation/recorded-places.ts'
 import { runOperation, type BeforeRun, type OperationOptions, type Plan } from '#session/operation/run.ts'
 import { reportEndpoints } from '#session/print-cluster.ts'
@@ -62,10 +62,7 @@ export function memberReplace(name: string, options: ReplaceOptions, confirmFoun
       // The old member has not left yet, so only the address that `--with` wrote must be restored.
       cancellation: { undo: (record) => takeMovesBack(session, movesRecorded(record)) },
       observe: () => observeAfterElection(session),
-      suspend: (other, observed) =>
-        endsWithReplacement(session.cluster, other, name, observed)
-          ? (other.suspended ?? 'nothing')
-          : suspendIfPossible(other),
+      suspend: (other, observed) => duringReplacement(session.cluster, other, name, observed),
       decide: (found) => Promise.resolve(planOf(session, options, name, found)),
     })
   }

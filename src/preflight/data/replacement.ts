@@ -15,11 +15,7 @@ import { abortLine, unfinishedOperation } from '../unfinished.ts'
 export function replacement(cluster: Cluster, name: NodeName, observed: ObservedState): string {
   const [replace, remove] = [suggest`member replace ${name}`, suggest`member remove ${name}`]
   const operation = unfinishedOperation(observed, undefined)
-  if (
-    operation === undefined ||
-    traitsOf(operation).isSuspendable === true ||
-    endsWithReplacement(cluster, operation, name, observed)
-  ) {
+  if (operation === undefined || duringReplacement(cluster, operation, name, observed) !== 'in the way') {
     const isOneOfSeveral = membersWithoutData(cluster, observed).some((other) => other !== name)
     return isOneOfSeveral ? `${remove}, and add the member again when the others are healthy` : replace
   }
@@ -31,6 +27,18 @@ export function replacement(cluster: Cluster, name: NodeName, observed: Observed
   if (node === name || hasJoined(cluster, operation, observed)) return `${remove}, and add the member again`
   // If it is too late for `--abort`, its refusal names the command that ends the operation.
   return `first end ${operation.name} with ${abortLine(operation) ?? finishCommand(operation)}, then ${replace}`
+}
+
+/** Returns the part of an unfinished operation that waits until `member replace NAME` has ended. */
+export function duringReplacement(
+  cluster: Cluster,
+  operation: OperationRecord,
+  name: NodeName,
+  observed: ObservedState,
+): OperationRecord | 'nothing' | 'in the way' {
+  if (endsWithReplacement(cluster, operation, name, observed)) return operation.suspended ?? 'nothing'
+  const { isSuspendable = false, allowsReplacement = false } = traitsOf(operation)
+  return isSuspendable || allowsReplacement ? operation : 'in the way'
 }
 
 /**

@@ -116,8 +116,10 @@ export async function runOperation(
   // A resumed operation has its snapshot already. But a host could forge a record to skip the snapshot, so such an
   // operation counts as new as long as it has changed nothing.
   const { own, wasClaimed } = found
+  // A plan may also begin again, with a new record.
   const isNew =
-    own === undefined || (wasClaimed && (await progressOf(session.cluster, own, observed)).kind === 'nothing')
+    own?.since !== plan.record.since ||
+    (wasClaimed && (await progressOf(session.cluster, own, observed)).kind === 'nothing')
   let record = { ...plan.record, args: { ...plan.record.args, ...answers, ...prepared } }
   let kept: Promise<void> | undefined
   const keep = (more?: OperationRecord['args']): Promise<void> => {

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
-import { hostOutput, onHost, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, expectHealthy, leadership } from '../support/cluster.ts'
 import { cutSessions } from '../support/cut-sessions.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -83,6 +83,19 @@ describe('exec --rolling', { timeout }, () => {
     await first
     await rolling(0, flag)
     expect(await hostOutput('node2', 'cat /tmp/ran')).toBe(runs)
+    await expectDone(site.run('status'))
+  })
+
+  test('resumes after the replacement of a host that has not survived its turn', async () => {
+    const lost = (await leadership('node1')).leader as NodeName
+    await hostOutput(lost, 'touch /tmp/broken')
+    await rolling(1, '--sudo', '--', 'sh', '-c', 'test ! -e /tmp/broken && echo ran >>/root/turns')
+    await labReset([lost])
+    for (const refused of [await rolling(3, '--continue'), await site.run('start')])
+      expect(problemText(refused)).toContain(`member replace ${lost}`)
+    await expectDone(site.run(['member replace', lost, '--yes']))
+    expect(stoppedMembers(await rolling(0, '--continue'))).toEqual([lost])
+    expect(await onAll('cat /root/turns')).toEqual(hosts.map(() => 'ran\n'))
     await expectDone(site.run('status'))
   })
 })

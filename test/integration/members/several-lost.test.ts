@@ -57,7 +57,9 @@ test('the advice leads out of an add during which another host was reinstalled',
 test('a resumed add does not start its member again without its data', { timeout }, async () => {
   await addUntil('make node5 a voter')
   await labReset(['node5'])
-  await expectAdvice('member add node5', 'member remove node5')
+  await expectAdvice('member add node5', 'member replace node5')
+  await expectDone(site.run(['member replace', 'node5', '--yes']))
+  expect(await hostOutput('node5', 'etcdctl get kept --consistency s --print-value-only')).toBe('yes\n')
   await expectDone(site.run(['member remove', 'node5', '--yes']))
 })
 

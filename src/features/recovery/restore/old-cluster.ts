@@ -42,7 +42,8 @@ export function remainderForRecover(other: OperationRecord): OperationRecord | '
 }
 
 function suspendableOf(other: OperationRecord): OperationRecord | 'nothing' {
-  return [other, other.suspended].find((each) => each && traitsOf(each).isSuspendable) ?? 'nothing'
+  if (traitsOf(other).isSuspendable === true) return other
+  return other.suspended === undefined ? 'nothing' : suspendableOf(other.suspended)
 }
 
 /** Warns if the operation ends another one, which `remainderOf` has not suspended. */
