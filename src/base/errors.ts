@@ -74,6 +74,9 @@ export function refusedError(facts: ErrorFacts): DeployError {
 /** Nothing answered at a host's address: the host may be switched off or lost. */
 export class HostSilent extends DeployError {}
 
+/** The key of a host has changed or is revoked, so another machine may pose as that host. */
+export class HostKeyWrong extends DeployError {}
+
 /** Reports several problems together, such as those of an inventory. The exit code `refused` takes precedence. */
 export class DeployErrors extends Error {
   /** The code of the problems, if all have the same. */

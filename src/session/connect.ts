@@ -1,3 +1,4 @@
+import { combineErrors, HostKeyWrong } from '#base/errors.ts'
 import { commandTraits } from '#engine/command-traits.ts'
 import type { Emit } from '#engine/events.ts'
 import type { Attempts } from '#host/attempts.ts'
@@ -124,4 +125,12 @@ export function closeAll(connections: ReadonlyMap<string, Connection>): void {
 
 export function unreachable(connections: ReadonlyMap<string, Connection>): string[] {
   return [...connections].filter(([, { kind }]) => kind === 'unreachable').map(([name]) => name)
+}
+
+/** Some commands continue without an unreachable host. A host with a wrong key must not pass for one. */
+export function refuseWrongKeys(connections: ReadonlyMap<string, Connection>, on?: ReadonlySet<NodeName>): void {
+  const errors = [...connections].flatMap(([name, each]) =>
+    each.kind === 'unreachable' && each.error instanceof HostKeyWrong && on?.has(name) !== false ? [each.error] : [],
+  )
+  if (errors.length > 0) throw combineErrors(errors, `${errors.length} hosts have a changed or revoked key`)
 }

@@ -18,7 +18,7 @@ import type { AskPerson } from '#ui/ask.ts'
 import { errorJson, exitCodeOf } from '#ui/errors.ts'
 import { chooseRenderer, openRenderer, silentUntilChange } from '#ui/renderer.ts'
 import { openRunLog, type RunLog } from '#ui/run-log.ts'
-import { closeAll, reconnecting, unreachable } from './connect.ts'
+import { closeAll, reconnecting, refuseWrongKeys, unreachable } from './connect.ts'
 import { openDialog } from './dialog.ts'
 import { features, type RunRecorder } from './feature.ts'
 import { isUnfinished, liveRun } from './live-run.ts'
@@ -115,6 +115,8 @@ export async function withSession(
   }
   const onConnections = (open: Map<string, Connection>): void => void (connections = open)
   const run = async ({ cluster, state, on, connecting, connected }: Opened): Promise<ExitCode> => {
+    // Repairs and renewals must work without one host. With `reachAlso`, another machine may have the old address.
+    if (kind === 'changes' && reaching.reachAlso === undefined) refuseWrongKeys(connections, on)
     const holder = `${administratorAtHost()}, etcd-deploy ${command}, since ${new Date().toISOString()}`
     const token = randomBytes(16).toString('hex')
     const recording = kind === 'reads' ? undefined : features().find((each) => 'recordRun' in each)

@@ -1,4 +1,4 @@
-import { DeployError, exitCode } from '#base/errors.ts'
+import { DeployError, exitCode, HostKeyWrong } from '#base/errors.ts'
 import { byOpenSsh } from '../auth/identity.ts'
 import { fingerprint, keyType } from './entries.ts'
 import type { Verdict } from './host-key-verdict.ts'
@@ -22,14 +22,14 @@ export function refusal(verdict: Refused, { node, host, port, name, key, files }
   const compare = `compare it with the output of \`ssh-keygen -lf /etc/ssh/ssh_host_${shortType(keyType(key))}_key.pub\` on the host’s console`
   switch (verdict.kind) {
     case 'revoked':
-      return new DeployError({
+      return new HostKeyWrong({
         ...facts,
         message: `the host key is revoked in ${verdict.line.where}: ${shown}`,
         next: 'another machine may impersonate this host: ask the person who revoked the key',
       })
     case 'changed': {
       const { line, twin } = verdict
-      return new DeployError({
+      return new HostKeyWrong({
         ...facts,
         code: 'host-key-changed',
         message:

@@ -1,4 +1,4 @@
-import { DeployError, exitCode } from '#base/errors.ts'
+import { DeployError, exitCode, HostKeyWrong } from '#base/errors.ts'
 import type { SshTarget } from '#inventory/model.ts'
 import { closedLogin } from '../auth/closed-login.ts'
 import { convertPuttyKey } from '../auth/identity.ts'
@@ -69,14 +69,14 @@ function hostKeyFailure(
       next: [compare, 'to trust it: --accept-new-host-keys, or connect once with ssh'],
     })
   if (/revoked/i.test(log))
-    return new DeployError({
+    return new HostKeyWrong({
       ...facts,
       message: 'the host key is revoked',
       answered: log,
       next: 'another machine may impersonate this host: ask the person who revoked the key',
     })
   if (/IDENTIFICATION HAS CHANGED/.test(log))
-    return new DeployError({
+    return new HostKeyWrong({
       ...facts,
       code: 'host-key-changed',
       message: 'the host key has CHANGED: another machine may impersonate this host, or the host was reinstalled',

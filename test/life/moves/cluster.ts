@@ -10,7 +10,15 @@ import { isNotPaused, type Move } from '../move.ts'
 import type { Turn } from '../turn.ts'
 import { memberHosts, reinstall, releases } from '../world.ts'
 
-const stoppedByHostKey = [['up'], ['restart'], ['stop'], ['auth', 'rotate-key'], ['space', '--reclaim']]
+const stoppedByHostKey = [
+  ['up'],
+  ['restart'],
+  ['stop'],
+  ['auth', 'rotate-key'],
+  ['space', '--reclaim'],
+  ['auth', 'disable'],
+  ['down'],
+]
 const findHostKey = `key=$(sshd -T | sed -n 's/^hostkey //p' | grep ed25519)`
 const showOtherKey = `${findHostKey}; ssh-keygen -qt ed25519 -N '' -f /run/other-key &&
   mount --bind /run/other-key $key && mount --bind /run/other-key.pub $key.pub`
