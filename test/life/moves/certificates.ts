@@ -81,7 +81,9 @@ export const certificateMoves: readonly Move[] = [
       const { signWith = [] } = turn.model.inventory.tls?.signer ?? {}
       const requests = join(turn.world.folder, `requests-${turn.number}`)
       const answers = `${requests}-signed`
+      // Beside an old pki/, the edit would conflict with the last one of a colleague, which then counts.
       turn.controller.write(turn.model.inventory)
+      await turn.reach(['state', 'fetch'])
       await turn.reach(['certs', 'request', '--out', requests], {
         isLocal: true,
         edit({ tls = {} }) {

@@ -62,7 +62,7 @@ export const teamMoves: readonly Move[] = [
   },
   {
     name: 'fork the state',
-    commands: { 'state resolve': 2 },
+    commands: { 'state fetch': 8, 'state resolve': 2, 'certs revoke': 12 },
     async play(turn) {
       const { controller, world, model, member, number } = turn
       const other = turn.pick(Object.values(world.controllers).filter((each) => each !== controller))
@@ -72,7 +72,7 @@ export const teamMoves: readonly Move[] = [
       ])
       for (const side of sides.keys()) {
         turn.controller = side
-        await turn.reach(['state', 'fetch'])
+        await turn.reach(['state', 'fetch'], { isLocal: true, isSilent: true })
       }
       const revocations = []
       for (const [side, hidden] of sides) {

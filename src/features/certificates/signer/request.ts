@@ -42,7 +42,12 @@ export function certsRequest(options: RequestOptions): Promise<ExitCode> {
     // Without TLS, only a paused `tls enable` has made requests.
     if (cluster.tls.mode !== 'off') await requestAllDue(session, store, observed)
     for (const { name } of cluster.nodes.filter((node) => reached(observed, node.name) === undefined))
-      emit({ type: 'warning', host: name, message: 'no new request was made for it, as its host could not be read' })
+      emit({
+        type: 'warning',
+        host: name,
+        message: 'no new request was made for it, as its host could not be read',
+        next: ['once it answers, run the same command again'],
+      })
     const files = outstanding(store).map((pending, _, all) => ({
       pending,
       path: join(directory, fileNameOf(cluster.name, pending, all)),
