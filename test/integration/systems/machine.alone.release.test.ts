@@ -25,7 +25,9 @@ beforeAll(async () => {
   console.log(await machine.output('uname -r; systemctl --version | head -n 1; sshd -V 2>&1'))
   expect(await machine.output('stat -fc %T /sys/fs/cgroup')).toBe('cgroup2fs\n')
   site = await newSite({ nodes: ['node1', 'node2', 'node3'] })
-  site.edit({ ssh: { ...site.inventory.ssh, timeouts } })
+  // The usual heartbeats take a quarter of an emulated processor, and etcdctl then misses its deadlines.
+  const settings = { ...site.inventory.settings, 'heartbeat-interval': 500, 'election-timeout': 5000 }
+  site.edit({ ssh: { ...site.inventory.ssh, timeouts }, settings })
 }, 2 * timeout)
 afterAll(async () => {
   await machine?.end()

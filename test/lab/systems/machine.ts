@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -41,12 +41,11 @@ export async function startMachine(host: NodeName, system: System, { hasOwnTime 
   await run('ip', ['link', 'delete', tap])
   await mustRun('ip', ['tuntap', 'add', tap, 'mode', 'tap'])
   await mustRun('ip', ['link', 'set', tap, 'master', lab.LAB_BRIDGE, 'up'])
-  // The machine must not outlive a test that is killed. It is slow enough without sharing its processor.
-  const command = ['--pdeathsig=KILL', 'nice', '-n', '-15', `qemu-system-${name}`, ...hardwareOf(system, folder, tap)]
-  if (hasOwnTime) command.push('-icount', 'shift=0')
-  const qemu = spawn('setpriv', command, { cwd: folder, detached: true, stdio: ['ignore', 'ignore', 'inherit'] })
-  // Most kernels share the processors between sessions first, and `nice` counts only within one.
-  if (existsSync('/proc/self/autogroup')) writeFileSync(`/proc/${qemu.pid}/autogroup`, '-15')
+  // The machine must not outlive a test that is killed.
+  const command = ['--pdeathsig=KILL', `qemu-system-${name}`, ...hardwareOf(system, folder, tap)]
+  // QEMU counts instructions only with one thread.
+  command.push(...(hasOwnTime ? ['-icount', 'shift=0'] : ['-smp', '2']))
+  const qemu = spawn('setpriv', command, { cwd: folder, stdio: ['ignore', 'ignore', 'inherit'] })
   const ended = once(qemu, 'close')
   const { address } = labHost(host)
   const machine: Machine = {
@@ -93,16 +92,13 @@ async function makeDisk(host: NodeName, system: System, folder: string): Promise
   await mustRun('mkfs.ext4', ['-q', '-d', root, join(folder, 'disk'), '12G'])
 }
 
-/** At random addresses, programs would be translated again at each start. Other clocks are slow to emulate. */
-const forSpeed = 'mitigations=off norandmaps init_on_alloc=0 tsc=reliable'
-
 /** Debian's kernel for clouds has NVMe and ext4 built in, so it needs no initrd. */
 function hardwareOf({ architecture }: System, folder: string, tap: string): string[] {
   const { board, cpu, console } = emulators[architecture]
   const [kernel = ''] = globSync(join(folder, 'root/boot/vmlinuz-*'))
   return [
     ['-machine', board, '-accel', 'tcg', '-cpu', cpu, '-m', '2G', '-nodefaults', '-display', 'none'],
-    ['-kernel', kernel, '-append', `root=/dev/nvme0n1 rw rootwait console=${console} ${forSpeed}`],
+    ['-kernel', kernel, '-append', `root=/dev/nvme0n1 rw rootwait console=${console} mitigations=off tsc=reliable`],
     ['-drive', 'file=disk,format=raw,if=none,id=disk,cache=unsafe', '-device', 'nvme,drive=disk,serial=lab'],
     ['-netdev', `tap,id=net,ifname=${tap},script=no,downscript=no`, '-device', 'virtio-net-pci,netdev=net,romfile='],
     ['-serial', 'file:console'],
