@@ -33,7 +33,6 @@ export interface Restore {
   revision: number
   /** False if the run was killed before it named the revision, so that later data may be kept too. */
   isExact: boolean
-  hasGuessedTtls: boolean
 }
 
 /** Every secret contains this text, so that one search finds all of them. */
@@ -59,7 +58,7 @@ export function afterRestore(data: Data, restore: Restore, presentRevision: numb
   return {
     writes: data.writes.filter(isKept),
     dropped: [...data.dropped, ...lost.map(({ key }) => key)],
-    leases: restore.hasGuessedTtls ? [] : data.leases.filter(isKept),
+    leases: data.leases.filter(isKept),
     snapshots: data.snapshots.filter(isKept),
   }
 }

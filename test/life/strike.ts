@@ -4,14 +4,16 @@ import { join } from 'node:path'
 import { runStruck } from '../faults/strike.ts'
 import { countEvents } from '../instruments/kill-events.ts'
 import type { Run, RunOptions } from '../instruments/run-cli.ts'
-import { blackout } from '../integration/support/blackout.ts'
+import { changedByBlackout } from '../integration/support/blackout.ts'
 import { filesOf, syncDisk } from '../lab/disks.ts'
 import { killHost, type NodeName } from '../lab/lab.ts'
 import { controllerDisk } from '../lab/power.ts'
 import { mustRun } from '../lab/process.ts'
-import { membersOf } from './model.ts'
+import { failIfAny, membersOf } from './model.ts'
 import type { Step } from './step.ts'
 import { reinstall, type World } from './world.ts'
+
+const writtenByTimers = ['/var/backups']
 
 /** Runs a command with its fault. Afterwards all hosts answer again, but a lost one is empty. */
 export async function strike(
@@ -23,8 +25,11 @@ export async function strike(
   await syncDisk(controllerDisk)
   if (name === 'blackout when done') {
     const run = await start({})
-    if (run.code === 0) await blackout(membersOf(world.model))
-    return { run, wasHit: run.code === 0 }
+    if (run.code !== 0) return { run, wasHit: false }
+    // Later checks would miss a lost change, as the advice of `status` repeats it.
+    const changed = await changedByBlackout(filesOf(controllerDisk), membersOf(world.model), writtenByTimers)
+    failIfAny(changed.map((file) => `the blackout has changed a file: ${file}`))
+    return { run, wasHit: true }
   }
   if (!hasEvents) {
     const run = await start({ onStart: (child) => void setTimeout(() => child.kill('SIGKILL'), event * 200) })

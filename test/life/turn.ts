@@ -44,7 +44,6 @@ export class Turn {
   readonly model: Model
   readonly step: Step
   readonly number: number
-  readonly runs: Run[] = []
   readonly successes: Success[] = []
   controller: Controller
   restore: Restore | undefined
@@ -167,7 +166,6 @@ export class Turn {
     const line = `${this.controller.name}: ${args.filter((word) => word !== '--json').join(' ')} → ${ending}`
     console.log(`    ${line}`)
     appendFileSync(join(this.world.folder, `step-${this.number}.log`), `### ${line}\n${eventText(run)}\n`)
-    this.runs.push(run)
     failIfAny(outputProblems(run))
     return run
   }

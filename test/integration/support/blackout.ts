@@ -21,15 +21,27 @@ const untilStarted = 'for _ in $(seq 50); do systemctl list-jobs | grep -q servi
 
 /** Expects that a blackout changes no file on the hosts and in the directory of the controller. */
 export async function expectAllSaved(site: Site, hosts: readonly NodeName[]): Promise<void> {
+  const changed = await changedByBlackout(site.folder, hosts)
+  expect(changed, `files before (-) and after (+) the power cut:\n${changed.join('\n')}\n`).toEqual([])
+}
+
+/** Returns the files that differ, as they were before (-) and after (+). `folder` is that of the controller. */
+export async function changedByBlackout(
+  folder: string,
+  hosts: readonly NodeName[],
+  ignored: readonly string[] = [],
+): Promise<string[]> {
+  const onHost = describe(
+    `${folders} ${[...changing, ...ignored].map((path) => `-path '${path}' -prune -o`).join(' ')}`,
+  )
   const list = async (): Promise<string> => {
     const onHosts = hosts.map(async (host) => (await hostOutput(host, onHost)).replaceAll(/^(?=.)/gm, `${host} `))
-    const onController = mustRun('sh', ['-c', describe('. -path ./state -prune -o')], { cwd: site.folder })
+    const onController = mustRun('sh', ['-c', describe('. -path ./state -prune -o')], { cwd: folder })
     return (await Promise.all([...onHosts, onController])).join('')
   }
   const before = await list()
   await blackout(hosts)
-  const changed = difference(before, await list())
-  expect(changed, `files before (-) and after (+) the power cut:\n${changed.join('\n')}\n`).toEqual([])
+  return difference(before, await list())
 }
 
 /** Lists names, modes, owners, targets of links and contents. Reading a file does not save it. */
@@ -40,4 +52,3 @@ function describe(find: string): string {
 /** A boot changes the first three, and a running etcd the others. */
 const changing = ['/etc/ssh', '/etc/machine-id', '/etc/.updated', '/var/lib/etcd/member/*', '*/was-ready']
 const folders = '/etc /opt /usr/local $(ls -d /var/lib/etcd* /var/backups)'
-const onHost = describe(`${folders} ${changing.map((path) => `-path '${path}' -prune -o`).join(' ')}`)

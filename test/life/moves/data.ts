@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { servedRevision, snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
 import { contentsOf, deleteKeys, fillKeys } from '../../integration/keys/client.ts'
 import { hideHosts, untilLeaderless } from '../../integration/support/lost-hosts.ts'
-import { eventsOf, notesOf } from '../../integration/support/run-events.ts'
+import { notesOf } from '../../integration/support/run-events.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { collectCopies } from '../copies.ts'
 import { failIfAny, membersOf, type Data, type Model } from '../model.ts'
@@ -148,10 +148,7 @@ async function restore(turn: Turn, args: string[], least: number, goal: Goal = {
     run.code === 0 && announced === undefined && 'the restore has not named its revision',
     revision < least && `the restore ends at revision ${revision}, although ${least} was saved`,
   ])
-  const hasGuessedTtls = turn.runs
-    .flatMap((each) => eventsOf(each, 'warning'))
-    .some(({ code }) => code === 'ttl-guessed')
-  turn.restore = { revision, isExact: announced !== undefined, hasGuessedTtls }
+  turn.restore = { revision, isExact: announced !== undefined }
 }
 
 /** Two members lose their data. The picked one survives, with at least the returned revision. */

@@ -9,7 +9,7 @@ const data: Data = {
   leases: Object.values(revisions).map((revision, id) => ({ id, revision })),
   snapshots: Object.entries(revisions).map(([file, revision]) => ({ file, revision, version: '3.6.17' })),
 }
-const restore = { revision: 10, isExact: true, hasGuessedTtls: false }
+const restore = { revision: 10, isExact: true }
 
 test.each([
   [['saved', 'new'], true, []],
@@ -27,7 +27,6 @@ test('a restore drops later leases and snapshots, and all leases if it has guess
     leases: [{ id: 0 }, { id: 2 }],
     snapshots: [{ file: 'saved' }, { file: 'new' }],
   })
-  expect(afterRestore(data, { ...restore, hasGuessedTtls: true }, 1e9 + 30).leases).toEqual([])
 })
 
 test.each([
