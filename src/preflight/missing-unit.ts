@@ -2,19 +2,17 @@ import type { Headline } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
-import { membersWithoutData } from '#observe/data/lost-data.ts'
-import { memberOfNode } from '#observe/members.ts'
+import { hasLostData } from '#observe/data/lost-data.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { dataGone } from './data/missing.ts'
 
 /** `restart` and `start` write no files, so they cannot start members whose unit is missing or masked. */
 export function missingUnits(cluster: Cluster, observed: ObservedState, on?: ReadonlySet<NodeName>): Problem[] {
   const { service } = cluster
-  const withoutData = membersWithoutData(cluster, observed)
-  // `up` would refuse a member that has lost its data. One that has never started has no name, and had no data.
+  // `up` would refuse a member that has lost its data.
   const { lost = [], units = [] } = Object.groupBy(
     reachedHosts(observed).filter(([host, { unit }]) => !unit.loaded && on?.has(host) !== false),
-    ([host]) => (withoutData.includes(host) && memberOfNode(cluster, host, observed)?.name ? 'lost' : 'units'),
+    ([host]) => (hasLostData(cluster, host, observed) ? 'lost' : 'units'),
   )
   const masked = units.filter(([, { unit }]) => unit.isMasked === true).map(([host]) => host)
   const missing = units.map(([host]) => host).filter((host) => !masked.includes(host))

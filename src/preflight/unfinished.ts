@@ -95,11 +95,15 @@ function commandsFor({ name, finish, args: { node } }: OperationRecord, away: re
   if (insteadOfAbort !== undefined) return [forward, ...gone, `or ${insteadOfAbort()}`]
   const back = abortLine({ name, finish })
   const lost = skipsLostHosts || formsNewCluster ? [] : away.filter((host) => typeof node !== 'string' || host === node)
+  const repair = (host: NodeName): string =>
+    traitsOf({ name }).allowsReplacement ? `${suggest`member replace ${host} --with ADDRESS`}, or ` : ''
   return [
     forward,
     ...gone,
     ...(back === undefined ? [] : [`or ${abortDoes ?? 'cancel it, if it has changed nothing yet'}: ${back}`]),
-    ...lost.map((host) => `or, if the host of ${host} is permanently lost: ${suggest`member remove ${host}`}`),
+    ...lost.map(
+      (host) => `or, if the host of ${host} is permanently lost: ${repair(host)}${suggest`member remove ${host}`}`,
+    ),
   ]
 }
 

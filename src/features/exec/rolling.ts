@@ -99,7 +99,11 @@ function confirmJob(claim: OperationRecord, typed: Job | undefined, options: Rol
     checksumOf(typed.words) === wordsSha256 &&
     isDeepStrictEqual(argumentsOf(typed), argumentsOf({ ...recordedJob(claim), words: typed.words }))
   if (isRepeated) return { args: { id, ...typed }, finish: finishOf() }
-  return { lacks: ['operation.json below /var/lib/etcd-deploy on the hosts has the words of its command'] }
+  return {
+    lacks: [
+      'operation.json below /var/lib/etcd-deploy on the hosts has the words of its command; if not, ask who has begun it',
+    ],
+  }
 }
 
 export function checkSameJob(own: OperationRecord, typed: Job | undefined): Problem[] {

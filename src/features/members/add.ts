@@ -8,8 +8,8 @@ import { nodeNamed } from '#inventory/find-node.ts'
 import type { NodeName, Cluster } from '#inventory/model.ts'
 import { endpoints } from '#inventory/move.ts'
 import { observeAfterElection } from '#observe/after-election.ts'
-import { membersWithoutData } from '#observe/data/lost-data.ts'
-import { mayBeMember, memberList, memberOfNode, nameOf } from '#observe/members.ts'
+import { hasLostData } from '#observe/data/lost-data.ts'
+import { mayBeMember, memberList, nameOf } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { checkMembersReachable } from '#preflight/addresses/loopback.ts'
 import { dataGone } from '#preflight/data/missing.ts'
@@ -173,11 +173,9 @@ export function checkNewMember(cluster: Cluster, name: NodeName, observed: Obser
   return [...otherLearners(cluster, name, observed), ...checkQuorumToAdd(cluster, name, observed)]
 }
 
-/** A new member has a name once it has started. If its data is lost after that, it must not start again. */
 function checkJoinedData(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
-  const [entry, host] = [memberOfNode(cluster, name, observed), reached(observed, name)]
-  if (entry === undefined || entry.name === '' || host === undefined) return []
-  return membersWithoutData(cluster, observed).includes(name) ? dataGone(cluster, name, host, { observed }) : []
+  const host = reached(observed, name)
+  return host && hasLostData(cluster, name, observed) ? dataGone(cluster, name, host, { observed }) : []
 }
 
 /** etcd accepts one learner at a time; since 3.6, as many as `max-learners` allows. */

@@ -20,7 +20,7 @@ import { firstProblems } from '#preflight/first-problems.ts'
 import { nodeProblems } from '#preflight/members/membership.ts'
 import { byHand, toBeFeared } from '#preflight/members/pending-cleanup.ts'
 import { checkQuorumToReplace, withoutList } from '#preflight/quorum/members.ts'
-import { unfinishedOperation } from '#preflight/unfinished.ts'
+import { recordedOperation } from '#preflight/unfinished.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
@@ -124,7 +124,7 @@ function planOf(session: Session, options: ReplaceOptions, name: string, found: 
     run: async (edited, about) =>
       replaceAndDisarm(edited, options, await replacementStages(record), { name, observed, about }),
     report: async (edited) => {
-      warnOfOldHost(edited, moves, observed)
+      warnOfOldHost(edited, movesRecorded(begun ?? record), observed)
       reportEndpoints(emit, edited.cluster)
     },
   }
@@ -166,8 +166,9 @@ async function problemsOf(
   if (refused.length > 0) return refused
   if (moves.length > 0) await refuseUnsayable(cluster, moves)
   const among = amongMembers({ ...session, cluster: moved(cluster, moves) }, name, observed)
-  // `runOperation` has decided that an unfinished operation is suspended or ended.
-  const operation = (unfinishedOperation(observed, undefined) ?? suspended)?.name ?? operationName
+  // `runOperation` has decided that this record is suspended or ended. Another one on the hosts is still refused.
+  const judged = [await recordedOperation(session.state, observed), suspended]
+  const operation = judged.flatMap((record) => record?.name ?? [])
   await refuseEarly(among, undefined, { joins: name, operation })
   return []
 }

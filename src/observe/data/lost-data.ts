@@ -14,6 +14,11 @@ export function membersWithoutData(cluster: Cluster, observed: ObservedState): N
   })
 }
 
+/** A new member has no name, and needs no data, until its first start. After that, it must not start without its data. */
+export function hasLostData(cluster: Cluster, name: NodeName, observed: ObservedState): boolean {
+  return Boolean(memberOfNode(cluster, name, observed)?.name) && membersWithoutData(cluster, observed).includes(name)
+}
+
 /** Returns the other member of whose data this host has a copy, if any. */
 export function copiedFrom(cluster: Cluster, name: NodeName, observed: ObservedState): NodeName | undefined {
   const id = reached(observed, name)?.logIds?.memberId

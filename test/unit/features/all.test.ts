@@ -33,6 +33,7 @@ test.each([
   ['formsNewCluster', ['recover', 'snapshot restore', 'snapshot restore --replace']],
   ['keepsMembers', ['exec --rolling', 'rotate-certs --ca', 'tls enable', 'upgrade']],
   ['stopsMembers', ['exec --rolling', 'upgrade']],
+  ['allowsReplacement', ['exec --rolling']],
   ['movesHosts', ['change-ip']],
 ] as const)('the operations with %s', (trait, expected) => {
   expect(operations.filter((name) => traitsOf({ name })[trait]).toSorted()).toEqual(expected)
