@@ -9,11 +9,10 @@ import { dataGone } from './data/missing.ts'
 /** `restart` and `start` write no files, so they cannot start members whose unit is missing or masked. */
 export function missingUnits(cluster: Cluster, observed: ObservedState, on?: ReadonlySet<NodeName>): Problem[] {
   const { service } = cluster
+  const unloaded = reachedHosts(observed).filter(([host, { unit }]) => !unit.loaded && on?.has(host) !== false)
   // `up` would refuse a member that has lost its data.
-  const { lost = [], units = [] } = Object.groupBy(
-    reachedHosts(observed).filter(([host, { unit }]) => !unit.loaded && on?.has(host) !== false),
-    ([host]) => (hasLostData(cluster, host, observed) ? 'lost' : 'units'),
-  )
+  const lost = unloaded.filter(([host]) => hasLostData(cluster, host, observed))
+  const units = unloaded.filter((each) => !lost.includes(each))
   const masked = units.filter(([, { unit }]) => unit.isMasked === true).map(([host]) => host)
   const missing = units.map(([host]) => host).filter((host) => !masked.includes(host))
   return [

@@ -90,13 +90,19 @@ export function waysOut(operation: OperationRecord, away: readonly NodeName[]): 
 
 function commandsFor({ name, finish, args: { node } }: OperationRecord, away: readonly NodeName[]): string[] {
   const forward = `finish it: ${finishCommand({ finish })}`
-  const { formsNewCluster = false, skipsLostHosts = false, abortDoes, insteadOfAbort } = traitsOf({ name })
+  const {
+    formsNewCluster = false,
+    skipsLostHosts = false,
+    allowsReplacement,
+    abortDoes,
+    insteadOfAbort,
+  } = traitsOf({ name })
   const gone = formsNewCluster ? away.map((host) => `if the host of ${host} is dead, add it to --gone`) : []
   if (insteadOfAbort !== undefined) return [forward, ...gone, `or ${insteadOfAbort()}`]
   const back = abortLine({ name, finish })
   const lost = skipsLostHosts || formsNewCluster ? [] : away.filter((host) => typeof node !== 'string' || host === node)
   const repair = (host: NodeName): string =>
-    traitsOf({ name }).allowsReplacement ? `${suggest`member replace ${host} --with ADDRESS`}, or ` : ''
+    allowsReplacement ? `${suggest`member replace ${host} --with ADDRESS`}, or ` : ''
   return [
     forward,
     ...gone,

@@ -22,7 +22,7 @@ test.each([
   expect(keyProblems(expected, 'node1', new Set(keys))).toEqual(problems.map((each) => expect.stringContaining(each)))
 })
 
-test('a restore drops later leases and snapshots, and all leases if it has guessed', () => {
+test('a restore drops later leases and snapshots', () => {
   expect(afterRestore(data, restore, 1e9 + 30)).toMatchObject({
     leases: [{ id: 0 }, { id: 2 }],
     snapshots: [{ file: 'saved' }, { file: 'new' }],
