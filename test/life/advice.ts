@@ -38,7 +38,10 @@ export function answerOf(run: Run, model: Pick<Model, 'isAuthOn' | 'isPaused'>):
   return {
     isDone: run.code === 0 || (run.code === 4 && !codes.includes('signer-outdated')),
     codes,
-    suggestions: suggestionsIn([problemsOf(run), warnings.filter(({ code }) => code?.endsWith('-outdated'))]),
+    suggestions: [
+      ...suggestionsIn([problemsOf(run), warnings.filter(({ code }) => code?.endsWith('-outdated'))]),
+      ...suggestionsOfText(run.stderr),
+    ],
     text: JSON.stringify(reported) + run.stderr,
   }
 }
@@ -107,4 +110,10 @@ function answerOfStatus(status: ClusterStatus, { isAuthOn, isPaused }: Pick<Mode
 
 function suggestionsIn(value: unknown): string[][] {
   return suggestionsOf(`${JSON.stringify({ value })}\n`)
+}
+
+/** Returns the commands that end a line of advice in the error of a command without `--json`. */
+export function suggestionsOfText(stderr: string): string[][] {
+  const advice = stderr.match(/^ {4}next .*(\n {14}.*)*/gm) ?? []
+  return (advice.join('\n').match(/(?<=: etcd-deploy )[\w -]+$/gm) ?? []).map((line) => line.split(' '))
 }

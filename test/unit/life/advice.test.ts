@@ -1,6 +1,13 @@
 import { expect, test } from 'vitest'
 
-import { nightlyRun, remedyFor, type Answer, type Remedy, type Situation } from '../../life/advice.ts'
+import {
+  nightlyRun,
+  remedyFor,
+  suggestionsOfText,
+  type Answer,
+  type Remedy,
+  type Situation,
+} from '../../life/advice.ts'
 import { commandOf } from '../../life/commands.ts'
 
 const update = ['state', 'fetch', '--update-inventory']
@@ -30,4 +37,15 @@ test.each([
   ['member add node4', 'member add'],
 ])('%s counts for %s', (line, name) => {
   expect(commandOf(line.split(' '))).toBe(name)
+})
+
+test('the user reads the advice of an error in plain text, but not that of a warning', () => {
+  const lines = [
+    'warning: its disk is slow',
+    '    for the cause: etcd-deploy diagnose',
+    '✖ this controller cannot get certificates',
+    '    next      get it from your repository',
+    '              or update inventory.ts: etcd-deploy state fetch --update-inventory',
+  ]
+  expect(suggestionsOfText(lines.join('\n'))).toEqual([update])
 })
