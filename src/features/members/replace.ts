@@ -20,7 +20,6 @@ import { firstProblems } from '#preflight/first-problems.ts'
 import { nodeProblems } from '#preflight/members/membership.ts'
 import { byHand, toBeFeared } from '#preflight/members/pending-cleanup.ts'
 import { checkQuorumToReplace, withoutList } from '#preflight/quorum/members.ts'
-import { recordedOperation } from '#preflight/unfinished.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
@@ -88,7 +87,7 @@ async function confirmReplacement(
 
 function planOf(session: Session, options: ReplaceOptions, name: string, found: BeforeRun): Plan {
   const { cluster, emit, ask } = session
-  const { observed, own: begun, suspended, wasClaimed } = found
+  const { observed, own: begun, wasClaimed } = found
   const node = nodeNamed(cluster, name)
   const own = begun && endsWithReplacement(cluster, begun, name, observed) ? undefined : begun
   if (begun !== undefined) refuse(session, checkSameAddress(node, options.with, begun))
@@ -99,7 +98,7 @@ function planOf(session: Session, options: ReplaceOptions, name: string, found: 
     record,
     check: async () => {
       if (own !== undefined) return []
-      const problems = await problemsOf(session, name, moves, { observed, suspended })
+      const problems = await problemsOf(session, name, moves, found)
       if (problems.length > 0) return problems
       const hashes = await readHashes(session, observed)
       differs = compareHashes(hashes).differing.includes(name)
@@ -155,7 +154,7 @@ async function problemsOf(
   session: Session,
   name: string,
   moves: readonly Move[],
-  { observed, suspended }: { observed: ObservedState; suspended: OperationRecord | undefined },
+  { observed, unfinished, suspended }: BeforeRun,
 ): Promise<Problem[]> {
   const { cluster } = session
   const refused = await firstProblems([
@@ -166,9 +165,8 @@ async function problemsOf(
   if (refused.length > 0) return refused
   if (moves.length > 0) await refuseUnsayable(cluster, moves)
   const among = amongMembers({ ...session, cluster: moved(cluster, moves) }, name, observed)
-  // `runOperation` has decided that this record is suspended or ended. Another one on the hosts is still refused.
-  const judged = [await recordedOperation(session.state, observed), suspended]
-  const operation = judged.flatMap((record) => record?.name ?? [])
+  // The hosts may have a colleague's operation besides these, which is still refused.
+  const operation = [unfinished, suspended].flatMap((record) => record?.name ?? [])
   await refuseEarly(among, undefined, { joins: name, operation })
   return []
 }

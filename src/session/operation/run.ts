@@ -50,6 +50,8 @@ export interface Operation {
 /** The state before this run. */
 export interface BeforeRun {
   observed: ObservedState
+  /** The unfinished operation that this run may resume, suspend or end. */
+  unfinished?: OperationRecord
   /** The record of the run that this one resumes. */
   own: OperationRecord | undefined
   /** Only hosts had `own`, so this user has not answered its questions yet. */
@@ -190,7 +192,7 @@ async function findRecords(
     refuse(session, checkUnfinished(record, isMeant?.(record) === false ? undefined : name, observed))
     const own = record.claimed ? ownRecord(record, await confirmClaim(record, observed), observed) : record
     refuse(session, await checkRecord(cluster, own, observed))
-    return { own, suspended: own.suspended, wasClaimed: record.claimed }
+    return { unfinished: record, own, suspended: own.suspended, wasClaimed: record.claimed }
   }
   const suspended = suspend?.(record, observed) ?? 'in the way'
   if (suspended === 'in the way') {
@@ -198,7 +200,7 @@ async function findRecords(
     refuse(session, checkEndedMembers(observed, await session.state.openPki()))
     refuse(session, checkUnfinished(record, undefined, observed))
   }
-  return { own: undefined, suspended: typeof suspended === 'string' ? undefined : suspended }
+  return { unfinished: record, own: undefined, suspended: typeof suspended === 'string' ? undefined : suspended }
 }
 
 /**

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
-import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, killHost, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, expectHealthy, leadership } from '../support/cluster.ts'
 import { cutSessions } from '../support/cut-sessions.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -122,4 +122,16 @@ describe('reboots', { timeout }, () => {
     expect(await rebootedBy('--reboot=if-needed')).toEqual(['node2'])
     await expectDone(site.run('status'))
   })
+})
+
+test('resumes on another host if one has died in its turn', { timeout }, async () => {
+  await labReset(['node4'])
+  await hostOutput('node3', 'touch /tmp/dying')
+  await rolling(1, '--sudo', '--on', 'node3', '--', 'sh', '-c', 'test ! -e /tmp/dying && echo ran >>/root/moved')
+  await killHost('node3')
+  expect(problemText(await site.run('up'))).toContain('member replace node3 --with ADDRESS')
+  await expectDone(site.run(['member replace', 'node3', '--with', labHost('node4').address, '--yes']))
+  await rolling(0, '--continue')
+  expect(await hostOutput('node4', 'cat /root/moved')).toBe('ran\n')
+  await expectDone(site.run('status'))
 })
