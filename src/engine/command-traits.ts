@@ -14,6 +14,11 @@ export interface CommandTraits {
   needs?: 'the inventory' | 'nothing'
   /** The command waits only this long for a host that is switched off. */
   connectMs?: number
+  /**
+   * Whether a changed or revoked host key stops the command. If not, that host is only unreachable. By default, such a
+   * key stops the kind `changes`, because repairs and renewals must work without one host.
+   */
+  stopsAtWrongKey?: boolean
   /** Its user is working on the inventory, so it prints the warnings about that file. */
   warnsOfInventory?: true
   /** Its only purpose is to apply the local inventory, or to show what that would change. */

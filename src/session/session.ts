@@ -18,14 +18,14 @@ import type { AskPerson } from '#ui/ask.ts'
 import { errorJson, exitCodeOf } from '#ui/errors.ts'
 import { chooseRenderer, openRenderer, silentUntilChange } from '#ui/renderer.ts'
 import { openRunLog, type RunLog } from '#ui/run-log.ts'
-import { closeAll, reconnecting, refuseWrongKeys, unreachable } from './connect.ts'
+import { closeAll, reconnecting, unreachable, wrongKeys } from './connect.ts'
 import { openDialog } from './dialog.ts'
 import { features, type RunRecorder } from './feature.ts'
 import { isUnfinished, liveRun } from './live-run.ts'
 import { openCluster, type Opened, type Reaching } from './open.ts'
 import type { ChangeOptions } from './options.ts'
 import { answerFailure, wordFailure } from './print-error.ts'
-import { withSharedState, type Sharing } from './sharing.ts'
+import { fetchSharedState, withSharedState, type Sharing } from './sharing.ts'
 
 /** The inventory, connections and output of a running command. */
 export interface Session {
@@ -105,7 +105,7 @@ export async function withSession(
   let recorder: RunRecorder | undefined
   let code: ExitCode
   let failure: { error: unknown } | undefined
-  const { kind, warnsOfInventory } = commandTraits(command)
+  const { kind, warnsOfInventory, stopsAtWrongKey = kind === 'changes' } = commandTraits(command)
   const beforeConnecting = ({ name, version, nodes, warnings }: Cluster): void => {
     if (log !== undefined) return
     log = openRunLog({ command, cluster: name, env: process.env })
@@ -115,8 +115,12 @@ export async function withSession(
   }
   const onConnections = (open: Map<string, Connection>): void => void (connections = open)
   const run = async ({ cluster, state, on, connecting, connected }: Opened): Promise<ExitCode> => {
-    // Repairs and renewals must work without one host. With `reachAlso`, another machine may have the old address.
-    if (kind === 'changes' && reaching.reachAlso === undefined) refuseWrongKeys(connections, on)
+    const refusal = stopsAtWrongKey ? wrongKeys(connections, on) : undefined
+    if (refusal !== undefined) {
+      // A newer state may say that the member has left this address, which another machine has now.
+      await fetchSharedState({ ...connecting, cluster, state, connections }, command)
+      throw refusal
+    }
     const holder = `${administratorAtHost()}, etcd-deploy ${command}, since ${new Date().toISOString()}`
     const token = randomBytes(16).toString('hex')
     const recording = kind === 'reads' ? undefined : features().find((each) => 'recordRun' in each)

@@ -10,6 +10,8 @@ const mapFlag = '--map <old=new,...>' as '--map <text>'
 export function addChangeIp(root: Command, end: (code: ExitCode) => void): void {
   const changeIp = declareCommand(root, 'change-ip', {
     kind: 'changes',
+    // Another machine may already have an old address.
+    stopsAtWrongKey: false,
     listed: { group: 'Operate', place: 50, summary: 'change the addresses, ports or DNS names of members' },
   })
   withHostOptions(changeIp, [

@@ -77,6 +77,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
 
   const stop = declareCommand(root, 'stop', {
     kind: 'repairs',
+    stopsAtWrongKey: true,
     listed: { group: 'Operate', place: 190, summary: 'stop the cluster, or some members' },
   })
   changing(stop, ['stop', 'stop inventory.ts --yes', 'stop --on node2'])

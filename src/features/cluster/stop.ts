@@ -13,7 +13,7 @@ import { checkDeletedData } from '#preflight/data/deleted.ts'
 import { memberText, unlistedAdvice, unlistedMembers, type UnlistedMember } from '#preflight/members/unlisted.ts'
 import { checkStopWhileCorrupt } from '#preflight/quorum/restart.ts'
 import { confirmedOr, notConfirmed } from '#session/confirm.ts'
-import { refuseWrongKeys, unreachable } from '#session/connect.ts'
+import { unreachable } from '#session/connect.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { applyStages } from '#session/stages/apply.ts'
@@ -23,7 +23,6 @@ import { arithmeticOfAll, arithmeticWithout, runs } from '#steps/stop.ts'
 export function stop(options: ChangeOptions): Promise<ExitCode> {
   return withSession({ command: 'stop' }, options, async (session) => {
     const { cluster, on, emit, connections } = session
-    refuseWrongKeys(connections, on)
     const targets = on ?? new Set(cluster.nodes.map(({ name }) => name))
     const observed = await observeAfterElection(session)
     const unlisted = unlistedMembers(cluster, observed)

@@ -23,7 +23,8 @@ export function addMember(root: Command, end: (code: ExitCode) => void): void {
     .option('--abort', abort)
     .action(async (names, options) => end(await (await import('./add.ts')).memberAdd(names, options)))
 
-  const remove = declareCommand(member, 'remove', { kind: 'changes' })
+  // Another machine may have the address of a lost host.
+  const remove = declareCommand(member, 'remove', { kind: 'changes', stopsAtWrongKey: false })
   withHostOptions(remove, [
     'member remove node3',
     'member remove node3 --yes',
@@ -37,7 +38,7 @@ export function addMember(root: Command, end: (code: ExitCode) => void): void {
     .option('--use-backup', useBackup)
     .action(async (name, options) => end(await (await import('./remove.ts')).memberRemove(name, options)))
 
-  const replace = declareCommand(member, 'replace', { kind: 'changes' })
+  const replace = declareCommand(member, 'replace', { kind: 'changes', stopsAtWrongKey: false })
   withHostOptions(replace, ['member replace node2', 'member replace node2 --with 10.0.0.9'])
     .description('rebuild a member whose host or data was lost')
     .argument('<node>', 'the member')

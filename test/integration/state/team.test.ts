@@ -12,6 +12,7 @@ import { hostOutput, labHost, labReset, stateFiles, type NodeName } from '../../
 import { tokenOf } from '../auth/clients.ts'
 import { startCfssl, type CfsslService } from '../signer/cfssl-service.ts'
 import { loseHost } from '../support/lose-host.ts'
+import { withOtherHostKey } from '../support/other-host-key.ts'
 import { eventsOf, eventText, expectDone, notesOf, problemsOf } from '../support/run-events.ts'
 import { copyFolder, newSite, tarballOf, type Site } from '../support/site.ts'
 
@@ -143,6 +144,13 @@ test('ben recovers the cluster with his old file, and ana gets the result', long
   expect(readFileSync(ana.file, 'utf8')).not.toContain('node2')
   await expectDone(asAna('plan'))
   expect(await logsIn(newPassword)).toBe(true)
+})
+
+test('another machine at the address of a removed member does not stop an outdated controller', long, async () => {
+  backToFirstDay()
+  await labReset(['node2'])
+  await expectDone(withOtherHostKey('node2', () => run('nightly', ['stop', '--yes'])))
+  await expectDone(asAna('start'))
 })
 
 test('the state with a lost passphrase is renamed, not deleted', long, async () => {

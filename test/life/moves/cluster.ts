@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { markingPlaybook } from '../../integration/support/marking-playbook.ts'
+import { withOtherHostKey } from '../../integration/support/other-host-key.ts'
 import { eventsOf, summaryOf } from '../../integration/support/run-events.ts'
 import { otherAddress } from '../../lab/addresses.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
@@ -19,9 +20,6 @@ const stoppedByHostKey = [
   ['auth', 'disable'],
   ['down'],
 ]
-const findHostKey = `key=$(sshd -T | sed -n 's/^hostkey //p' | grep ed25519)`
-const showOtherKey = `${findHostKey}; ssh-keygen -qt ed25519 -N '' -f /run/other-key &&
-  mount --bind /run/other-key $key && mount --bind /run/other-key.pub $key.pub`
 
 export const clusterMoves: readonly Move[] = [
   {
@@ -44,9 +42,7 @@ export const clusterMoves: readonly Move[] = [
     async play(turn) {
       const { member } = turn
       await turn.reach(['up'])
-      await hostOutput(member, showOtherKey)
-      const run = await turn.run([...turn.pick(stoppedByHostKey), '--yes', '--json'])
-      await hostOutput(member, `${findHostKey}; umount $key $key.pub; rm /run/other-key*`)
+      const run = await withOtherHostKey(member, () => turn.run([...turn.pick(stoppedByHostKey), '--yes', '--json']))
       failIfAny([
         (run.code === 0 || !run.stdout.includes('host-key-changed')) && `the key of ${member} was not refused`,
         eventsOf(run, 'command').some(({ host }) => host === member) && `a command has run on ${member}`,

@@ -4,7 +4,6 @@ import { join } from 'node:path'
 
 import { afterEach, expect, test, vi } from 'vitest'
 
-import { stop } from '#features/cluster/stop.ts'
 import { withSession } from '#session/session.ts'
 import { hostKey, sshServer } from '../host/ssh-server.ts'
 
@@ -34,9 +33,9 @@ test.each(['changed', 'revoked'])('a %s host key stops a change, but no repair o
   const [first = '', second = ''] = readFileSync(knownHosts, 'utf8').trim().split('\n').toSorted()
   const wrong = fate === 'revoked' ? `@revoked ${second}` : first.replace(/^\S+/, second.split(' ')[0] ?? '')
   writeFileSync(knownHosts, `${first}\n${wrong}\n`)
-  for (const command of ['space --reclaim', 'keys restore', 'auth disable'])
+  for (const command of ['space --reclaim', 'keys restore', 'auth disable', 'stop'])
     expect(await exitCodeOf(command), command).toBe(3)
-  expect(await stop({ inventory, json: true, allowDowntime: true })).toBe(3)
-  for (const command of ['start', 'maintain']) expect(await exitCodeOf(command), command).toBe(0)
+  for (const command of ['start', 'maintain', 'member remove', 'change-ip'])
+    expect(await exitCodeOf(command), command).toBe(0)
   expect(await exitCodeOf('up', { on: 'node1' })).toBe(0)
 })
