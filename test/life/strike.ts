@@ -1,3 +1,4 @@
+import type { ChildProcess } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
@@ -13,14 +14,19 @@ import { failIfAny, membersOf } from './model.ts'
 import type { Step } from './step.ts'
 import { reinstall, type World } from './world.ts'
 
+type Start = (options: Partial<RunOptions>) => Promise<Run>
+
 const writtenByTimers = ['/var/backups']
 
 /** Runs a command with its fault. Afterwards all hosts answer again, but a lost one is empty. */
 export async function strike(
   world: World,
-  { name, event, host, hasEvents }: NonNullable<Step['fault']> & { host: NodeName; hasEvents: boolean },
-  start: (options: Partial<RunOptions>) => Promise<Run>,
+  { name: drawn, event, host, hasEvents }: NonNullable<Step['fault']> & { host: NodeName; hasEvents: boolean },
+  start: Start,
 ): Promise<{ run: Run; wasHit: boolean }> {
+  // Most commands without events succeed without the host, and the rest of their moves needs its member.
+  const name = drawn === 'lost host' && !hasEvents ? 'power cut' : drawn
+  if (name !== drawn) console.log(`      ${name} instead`)
   // What the walk has prepared must not be lost.
   await syncDisk(controllerDisk)
   if (name === 'blackout when done') {
@@ -31,20 +37,38 @@ export async function strike(
     failIfAny(changed.map((file) => `the blackout has changed a file: ${file}`))
     return { run, wasHit: true }
   }
-  if (!hasEvents) {
-    const run = await start({ onStart: (child) => void setTimeout(() => child.kill('SIGKILL'), event * 200) })
-    return { run, wasHit: run.signal !== null }
-  }
+  let wasHit = false
+  const aimed = hasEvents ? start : byTheClock(start, () => (wasHit = true))
   // The directory exists only on the host's own loop device.
   const filler = join(filesOf(`${host}-system`), 'filler')
   const whileStopped = async (): Promise<void> =>
     name === 'lost host' ? killHost(host) : void (await mustRun('sh', ['-c', fill, 'sh', filler]))
   const isLasting = name === 'lost host' || name === 'disk full'
-  const run = await (isLasting ? start({ killAt: event, whileStopped }) : runStruck(start, name, event, host))
-  const wasHit = countEvents(run.events) >= event
+  const run = await (isLasting ? aimed({ killAt: event, whileStopped }) : runStruck(aimed, name, event, host))
+  if (hasEvents) wasHit = countEvents(run.events) >= event
   rmSync(filler, { force: true })
   if (wasHit && name === 'lost host') await reinstall(world, [host])
   return { run, wasHit }
+}
+
+/** Stops a run without events after a time that grows with `killAt`. The program needs the first second to start. */
+function byTheClock(start: Start, onHit: () => void): Start {
+  return async ({ killAt = 0, signal = 'SIGKILL', whileStopped, onStart }) => {
+    let acted: Promise<void> | undefined
+    const hit = (child: ChildProcess): void => {
+      if (!child.kill(whileStopped === undefined ? signal : 'SIGSTOP')) return
+      onHit()
+      acted = whileStopped?.({ type: 'note', message: 'the time is up' }).finally(() => child.kill('SIGCONT'))
+    }
+    const run = await start({
+      onStart(child) {
+        onStart?.(child)
+        setTimeout(hit, 1000 + killAt * 300, child)
+      },
+    })
+    await acted
+    return run
+  }
 }
 
 /** Reserves all blocks without writing them, so that the image of the disk does not grow. */

@@ -31,7 +31,7 @@ export interface Goal {
   isLocal?: true
   /** After its operation has ended, the command would begin another one. */
   isOnce?: true
-  /** The command prints no events, so its fault is a kill after some time. */
+  /** The command prints no events, so its fault comes after some time. */
   isSilent?: true
 }
 
@@ -65,6 +65,11 @@ export class Turn {
 
   get member(): NodeName {
     return this.pick(membersOf(this.model))
+  }
+
+  /** Unlike the colleague of the step, this is never the present controller. */
+  get otherController(): Controller {
+    return this.pick(Object.values(this.world.controllers).filter((each) => each !== this.controller))
   }
 
   handOver(): void {
@@ -151,7 +156,7 @@ export class Turn {
       const plan = isPlanned ? lineOf<PlanJson>(await this.run(['plan', '--json'], { env }), 'plan') : undefined
       run = await start({})
       const planned = plan?.waves.flat().flatMap(({ takesDown }) => takesDown ?? [])
-      const unplanned = planned === undefined ? [] : unplannedRestarts(planned, stoppedMembers(run))
+      const unplanned = isPlanned ? unplannedRestarts(planned ?? [], stoppedMembers(run)) : []
       failIfAny(unplanned.map((name) => `plan has not predicted the restart of ${name}`))
     }
     if (kindOf(call) !== 'reads' && this.number > 0) failIfAny(await openings(this.world))
@@ -160,10 +165,11 @@ export class Turn {
 
   /** Runs a command once, and follows no advice. */
   async run(args: string[], options: Partial<RunOptions> = {}): Promise<Run> {
-    const run = await this.controller.run(args, options)
+    const { controller } = this
+    const run = await controller.run(args, options)
     const codes = new Set(problemsOf(run).map(({ code }) => code))
     const ending = `${[run.code ?? run.signal, ...codes].join(' ')} (${run.seconds.toFixed(0)} s, ${countEvents(run.events)} events)`
-    const line = `${this.controller.name}: ${args.filter((word) => word !== '--json').join(' ')} → ${ending}`
+    const line = `${controller.name}: ${args.filter((word) => word !== '--json').join(' ')} → ${ending}`
     console.log(`    ${line}`)
     appendFileSync(join(this.world.folder, `step-${this.number}.log`), `### ${line}\n${eventText(run)}\n`)
     failIfAny(outputProblems(run))

@@ -2,7 +2,8 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { eventsOf } from '../../integration/support/run-events.ts'
+import { eventsOf, expectDone } from '../../integration/support/run-events.ts'
+import { untilHealthy } from '../../integration/support/until-healthy.ts'
 import { mustRun } from '../../lab/process.ts'
 import { companyCa } from '../../unit/pki/signer/company-ca.ts'
 import { nightlyRun } from '../advice.ts'
@@ -74,6 +75,22 @@ export const certificateMoves: readonly Move[] = [
     play: (turn) => rotateCa(turn, ['--continue']),
   },
   {
+    name: 'roll a CA rotation back',
+    commands: { 'rotate-certs --ca': 20 },
+    when: (model) => isNotPaused(model) && !hasSigner(model),
+    async play(turn) {
+      const trusted = async (): Promise<string> => (await turn.world.clients.tls('app')).ca
+      await turn.reach(['up'])
+      const before = await trusted()
+      await expectDone(turn.run(['rotate-certs', '--ca', '--yes', '--json']))
+      turn.handOver()
+      await turn.reach(['rotate-certs', '--ca', '--abort'], { isOnce: true })
+      // The fault may have come between the end of the operation and its deliveries.
+      if (turn.wasHit) await turn.reach(['up'])
+      failIfAny([(await trusted()) !== before && 'the clients trust other CAs than before the rotation'])
+    },
+  },
+  {
     name: 'sign by hand',
     commands: { 'certs request': 2, 'certs accept': 8 },
     when: (model) => isNotPaused(model) && hasSigner(model),
@@ -100,11 +117,6 @@ export const certificateMoves: readonly Move[] = [
     },
   },
   {
-    name: 'isolate the peers again',
-    commands: { 'tls isolate-peers': 8 },
-    play: (turn) => turn.reach(['tls', 'isolate-peers'], { isSilent: true }),
-  },
-  {
     name: 'set up monitoring',
     commands: { monitoring: 4 },
     play: (turn) => turn.reach(['monitoring', '--out', 'monitoring'], { isSilent: true }),
@@ -117,6 +129,8 @@ export async function issue(turn: Turn, name: string): Promise<() => Promise<voi
   const read = (file: string): string => readFileSync(join(turn.controller.folder, name, file), 'utf8')
   const pair = { cert: read(`${name}.crt`), key: read(`${name}.key`) }
   const { url } = turn.pick(turn.world.clients.endpoints())
+  // The command needs no member, so it may end before they have started again.
+  if (turn.wasHit) await untilHealthy(() => isAdmitted(url, { ...pair, ca: read('ca.crt') }))
   failIfAny([!(await isAdmitted(url, { ...pair, ca: read('ca.crt') })) && `${url} rejects the new client ${name}`])
   return async () => {
     await turn.reach(['certs', 'revoke', name])

@@ -78,6 +78,8 @@ export const clusterMoves: readonly Move[] = [
       writeFileSync(file, markingPlaybook)
       await hostOutput(turn.member, 'rm -f /run/marked')
       await turn.reach(['run', file])
+      // A fault may have emptied /run since.
+      if (!turn.wasHit) await hostOutput(turn.member, 'test -e /run/marked')
     },
   },
   {

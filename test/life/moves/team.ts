@@ -1,9 +1,12 @@
 import { hideHosts } from '../../integration/support/lost-hosts.ts'
+import { eventsOf, expectDone, problemText } from '../../integration/support/run-events.ts'
 import { labHost, stateFiles } from '../../lab/lab.ts'
-import { membersOf, secretsOf } from '../model.ts'
-import type { Move } from '../move.ts'
+import { failIfAny, membersOf, secretsOf } from '../model.ts'
+import { isNotPaused, type Move } from '../move.ts'
 import { issue } from './certificates.ts'
 import { saveSnapshot } from './data.ts'
+
+const colliding = [['restart'], ['stop'], ['down'], ['rotate-certs'], ['rotate-certs', '--ca'], ['auth', 'rotate-key']]
 
 export const teamMoves: readonly Move[] = [
   {
@@ -61,11 +64,32 @@ export const teamMoves: readonly Move[] = [
     },
   },
   {
+    name: 'collide with a colleague',
+    commands: { up: 2 },
+    when: isNotPaused,
+    async play(turn) {
+      await turn.reach(['up'])
+      const later = turn.controller
+      turn.controller = turn.otherController
+      await turn.reach(['up'])
+      const collide = async (): Promise<void> => {
+        turn.controller = later
+        turn.getSecrets()
+        const run = await turn.run([...turn.pick(colliding), '--yes', '--json'])
+        failIfAny([
+          !problemText(run).includes('another run is changing this cluster') && 'the second run was not refused',
+          eventsOf(run, 'change-begin').length > 0 && 'two runs have changed the cluster at once',
+        ])
+      }
+      // At its second event, the run has the locks, and all members are still healthy.
+      await expectDone(turn.run(['restart', '--yes', '--json'], { killAt: 2, whileStopped: collide }))
+    },
+  },
+  {
     name: 'fork the state',
     commands: { 'state fetch': 8, 'state resolve': 2, 'certs revoke': 12 },
     async play(turn) {
-      const { controller, world, model, member, number } = turn
-      const other = turn.pick(Object.values(world.controllers).filter((each) => each !== controller))
+      const { controller, otherController: other, model, member, number } = turn
       const sides = new Map([
         [other, [member]],
         [controller, membersOf(model).filter((host) => host !== member)],
