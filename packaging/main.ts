@@ -39,7 +39,7 @@ try {
   writeSboms()
   const sums = readdirSync(packages).map((file) => `${sha256(join(packages, file))}  ${file}\n`)
   writeFileSync(join(packages, 'SHA256SUMS'), sums.join(''))
-  // The tests skip packages of an older program.
+  // The tests refuse packages of an older program.
   writeFileSync(join(packages, '.program'), await programNow())
   console.log(`packages/:\n${sums.join('')}`)
 } finally {

@@ -14,6 +14,7 @@ import { summaryText, type Summary } from './summary.ts'
 import { everyRun, fullFiles, otherSuites, releaseFiles } from './tiers.ts'
 import { runUnitFiles } from './unit-files.ts'
 import { runProject } from './vitest.ts'
+import { isPackaged } from './where-run.ts'
 
 // Words limit the integration tests to files with one of them in the path: `npm run test:full -- backups`.
 const { values, positionals: words } = parseArgs({
@@ -88,6 +89,8 @@ async function integrationTests(): Promise<void> {
 }
 
 async function releaseTests(): Promise<void> {
+  const needsPackages = chosen(releaseFiles()).some((file) => file.includes('/packaging/'))
+  if (needsPackages && !(await isPackaged())) await check('packages', () => npmScript('package'))
   await check('further cases', () => labFiles(releaseFiles(), defaultSuite, { RELEASE: '1' }))
   for (const [suite, files] of Object.entries(otherSuites))
     await check(`hosts of ${suite}`, () => labFiles(files, suite as Suite))

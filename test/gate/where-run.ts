@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
 import { cpus, release, totalmem } from 'node:os'
 
 import { run } from '../lab/process.ts'
@@ -15,6 +16,12 @@ export async function programNow(): Promise<string> {
   const changed = await outputOf('git', ['diff', 'HEAD', '--', ...parts])
   const sum = createHash('sha256').update(`${tree}${changed}`).digest('hex').slice(0, 12)
   return changed === '' ? sum : `${sum}-dirty`
+}
+
+/** Whether `npm run package` has written `packages/` from the present program. */
+export async function isPackaged(): Promise<boolean> {
+  const packaged = await readFile(new URL('../../packages/.program', import.meta.url), 'utf8').catch(() => undefined)
+  return packaged === (await programNow())
 }
 
 /** Describes the machine for generated pages. */

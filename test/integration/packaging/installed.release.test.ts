@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
 import type { Architecture } from '../../../packaging/architectures.ts'
 import { writeTree } from '../../../packaging/tree.ts'
-import { programNow } from '../../gate/where-run.ts'
+import { isPackaged } from '../../gate/where-run.ts'
 import { docker } from '../../lab/docker.ts'
 import { hostOutput, labHost, labReset, onHost, stateFiles } from '../../lab/lab.ts'
 import { mustRun, run } from '../../lab/process.ts'
@@ -82,13 +82,11 @@ async function expectUpHere(program: string): Promise<void> {
 }
 
 /** Returns a file that `npm run package` has written from the present program. */
-async function builtPackage(pattern: string): Promise<string | undefined> {
+async function builtPackage(pattern: string): Promise<string> {
   const [file] = globSync(join(repository, 'packages', pattern))
-  if (file === undefined) return undefined
-  return readFileSync(join(repository, 'packages/.program'), 'utf8') === (await programNow()) ? file : undefined
+  if (file !== undefined && (await isPackaged())) return file
+  throw new Error(`packages/ has no ${pattern} of this program; build it first: npm run package`)
 }
-
-const unbuilt = 'packages/ has none of this program; build it first: npm run package'
 
 test('the directory tree of all packages runs from any place', async ({ skip }) => {
   const node = join(repository, 'node_modules/node/node_modules', `node-linux-${architecture}`)
@@ -101,9 +99,8 @@ test('the directory tree of all packages runs from any place', async ({ skip }) 
   await expectUp("'/opt/any place/bin/etcd-deploy'")
 })
 
-test('the npm package installs the command and its man page', async ({ skip }) => {
+test('the npm package installs the command and its man page', async () => {
   const file = await builtPackage('*.tgz')
-  if (file === undefined) return skip(unbuilt)
   const prefix = join(folder, 'global')
   await mustRun('npm', ['install', '--global', '--offline', '--prefix', prefix, file], { cwd: folder })
   expect(readFileSync(join(prefix, 'share/man/man1/etcd-deploy.1'), 'utf8')).toContain(manifest.version)
@@ -128,17 +125,15 @@ test.each([
   await expectUpHere(join(project, bin, 'etcd-deploy'))
 })
 
-test('the tar.gz runs where it was unpacked', async ({ skip }) => {
+test('the tar.gz runs where it was unpacked', async () => {
   const file = await builtPackage(`*-linux-${architecture}.tar.gz`)
-  if (file === undefined) return skip(unbuilt)
   await copyTo(file, '/opt/packed.tar.gz')
   await hostOutput(controller, 'mkdir /opt/unpacked && tar -xzf /opt/packed.tar.gz -C /opt/unpacked')
   await expectUp('/opt/unpacked/*/bin/etcd-deploy')
 })
 
-test('the .deb installs the command', async ({ skip }) => {
+test('the .deb installs the command', async () => {
   const file = await builtPackage(`*_${architecture === 'x64' ? 'amd64' : 'arm64'}.deb`)
-  if (file === undefined) return skip(unbuilt)
   await copyTo(file, '/opt/etcd-deploy.deb')
   await hostOutput(controller, 'dpkg -i /opt/etcd-deploy.deb')
   expect(await hostOutput(controller, 'dpkg -L etcd-deploy')).toContain('/usr/share/man/man1/etcd-deploy-up.1.gz')
@@ -148,7 +143,6 @@ test('the .deb installs the command', async ({ skip }) => {
 
 test('the .rpm installs the command', async ({ skip }) => {
   const file = await builtPackage(`*.${architecture === 'x64' ? 'x86_64' : 'aarch64'}.rpm`)
-  if (file === undefined) return skip(unbuilt)
   const libraries =
     'librpm9 librpmio9 libpopt0 liblua5.3-0 libsqlite3-0 libarchive13 libxml2 libicu72 libmagic1 libelf1 libdw1 libgomp1'
   const tools = await unpackedPackages('rpm', [
