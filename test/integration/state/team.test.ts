@@ -146,7 +146,7 @@ test('ben recovers the cluster with his old file, and ana gets the result', long
   expect(await logsIn(newPassword)).toBe(true)
 })
 
-test('another machine at the address of a removed member does not stop an outdated controller', long, async () => {
+test('an outdated controller can stop the cluster, although another machine has an old address', long, async () => {
   backToFirstDay()
   await labReset(['node2'])
   await expectDone(withOtherHostKey('node2', () => run('nightly', ['stop', '--yes'])))

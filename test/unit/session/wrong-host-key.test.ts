@@ -35,7 +35,7 @@ test.each(['changed', 'revoked'])('a %s host key stops a change, but no repair o
   writeFileSync(knownHosts, `${first}\n${wrong}\n`)
   for (const command of ['space --reclaim', 'keys restore', 'auth disable', 'stop'])
     expect(await exitCodeOf(command), command).toBe(3)
-  for (const command of ['start', 'maintain', 'member remove', 'change-ip'])
+  for (const command of ['start', 'maintain', 'member remove', 'member replace', 'change-ip'])
     expect(await exitCodeOf(command), command).toBe(0)
   expect(await exitCodeOf('up', { on: 'node1' })).toBe(0)
 })
