@@ -67,6 +67,8 @@ export function runEtcdDeploy(args: string[], options: RunOptions): Promise<Run>
   })
   options.onStart?.(child)
   const acted = whileStopped && killAt ? actWhileStopped(child, killAt, whileStopped) : Promise.resolve()
+  // A failure is reported when the run has ended.
+  acted.catch(() => {})
   const recent = rememberRun(args)
   const { stdout, stderr } = recent
   child.stdout.on('data', (chunk: Buffer) => stdout.push(chunk))

@@ -7,5 +7,9 @@ const coverKey = `${findKey}; ssh-keygen -qt ed25519 -N '' -f /run/other-key &&
 /** During `work`, the host looks like another machine at the same address. */
 export async function withOtherHostKey<T>(host: NodeName, work: () => Promise<T>): Promise<T> {
   await hostOutput(host, coverKey)
-  return work().finally(() => hostOutput(host, `${findKey}; umount $key $key.pub; rm /run/other-key*`))
+  try {
+    return await work()
+  } finally {
+    await hostOutput(host, `${findKey}; umount $key $key.pub; rm /run/other-key*`)
+  }
 }

@@ -6,7 +6,7 @@ import { isNotPaused, type Move } from '../move.ts'
 import { issue } from './certificates.ts'
 import { saveSnapshot } from './data.ts'
 
-const colliding = [['restart'], ['stop'], ['down'], ['rotate-certs'], ['rotate-certs', '--ca'], ['auth', 'rotate-key']]
+const colliding = [['restart'], ['stop'], ['down'], ['rotate-certs'], ['auth', 'rotate-key']]
 
 export const teamMoves: readonly Move[] = [
   {
