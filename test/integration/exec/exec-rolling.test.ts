@@ -126,11 +126,13 @@ describe('reboots', { timeout }, () => {
 
 test('resumes on another host if one has died in its turn', { timeout }, async () => {
   await labReset(['node4'])
-  await hostOutput('node3', 'touch /tmp/dying')
-  await rolling(1, '--sudo', '--on', 'node3', '--', 'sh', '-c', 'test ! -e /tmp/dying && echo ran >>/root/moved')
-  await killHost('node3')
-  expect(problemText(await site.run('up'))).toContain('member replace node3 --with ADDRESS')
-  await expectDone(site.run(['member replace', 'node3', '--with', labHost('node4').address, '--yes']))
+  // The leader is the last. A failure on the first host would end the operation.
+  const lost = (await leadership('node1')).leader as NodeName
+  await hostOutput(lost, 'touch /tmp/dying')
+  await rolling(1, '--sudo', '--', 'sh', '-c', 'test ! -e /tmp/dying && echo ran >>/root/moved')
+  await killHost(lost)
+  expect(problemText(await site.run('exec --rolling --continue'))).toContain(`member replace ${lost} --with ADDRESS`)
+  await expectDone(site.run(['member replace', lost, '--with', labHost('node4').address, '--yes']))
   await rolling(0, '--continue')
   expect(await hostOutput('node4', 'cat /root/moved')).toBe('ran\n')
   await expectDone(site.run('status'))
