@@ -24,8 +24,8 @@ export async function strike(
   { name: drawn, event, host, hasEvents }: NonNullable<Step['fault']> & { host: NodeName; hasEvents: boolean },
   start: Start,
 ): Promise<{ run: Run; wasHit: boolean }> {
-  // Most commands without events succeed without the host, and the rest of their moves needs its member.
-  const name = drawn === 'lost host' && !hasEvents ? 'power cut' : drawn
+  // A command without events may have no connection yet. It may also succeed without a host that its move needs later.
+  const name = !hasEvents && (drawn === 'ssh reset' || drawn === 'lost host') ? 'power cut' : drawn
   if (name !== drawn) console.log(`      ${name} instead`)
   // What the walk has prepared must not be lost.
   await syncDisk(controllerDisk)
@@ -59,6 +59,7 @@ function byTheClock(start: Start, onHit: () => void): Start {
       if (!child.kill(whileStopped === undefined ? signal : 'SIGSTOP')) return
       onHit()
       acted = whileStopped?.({ type: 'note', message: 'the time is up' }).finally(() => child.kill('SIGCONT'))
+      acted?.catch(() => {})
     }
     const run = await start({
       onStart(child) {
