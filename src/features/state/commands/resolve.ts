@@ -129,8 +129,8 @@ export async function resolveFork(
 function doesNotFit({ name }: Branch, misfits: readonly Problem[], next: string[]): DeployError {
   return refusedError({
     code: 'pki-outdated',
-    message: `the pki/ of the branch ${name} is older than the certificates of the members; nothing was changed`,
-    tried: 'compare its CAs, certificates and revocations with those on the hosts',
+    message: `the pki/ of the branch ${name} is older than that of the members; nothing was changed`,
+    tried: 'compare its cluster ID, CAs, certificates and revocations with those on the hosts',
     answered: misfits.map(({ error }) => `${error.host}: ${error.answered}`).join('\n'),
     next,
   })
