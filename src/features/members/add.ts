@@ -71,7 +71,7 @@ function operationOf(session: Session, options: OperationOptions, names: readonl
         if (cluster.nodes.some((node) => node.name === name))
           emit({
             type: 'note',
-            message: `${cluster.file} still has ${name}, which is not a member: delete it from nodes, or run ${suggest`member add ${name}`} again`,
+            message: `the inventory still has ${name}, which is not a member: run ${suggest`member remove ${name}`} to delete it and clean up its host, or ${suggest`member add ${name}`} to try again`,
           })
         return Promise.resolve()
       },

@@ -6,8 +6,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { suggestionsOf } from '../../instruments/check-suggestions.ts'
 import { program } from '../../instruments/run-cli.ts'
-import { labReset } from '../../lab/lab.ts'
-import { eventText, expectDone, problemsOf } from '../support/run-events.ts'
+import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
+import { eventText, expectDone, notesOf, problemsOf } from '../support/run-events.ts'
 import { newSite, tarballOf, type Site } from '../support/site.ts'
 
 // Ana enables TLS, upgrades, and replaces a secret of the backups. Ben keeps the file and the secret of the first day.
@@ -78,4 +78,17 @@ test('the replaced secret of the backups is not installed again', async () => {
 
 test('certs request --discard takes the locks only once', async () => {
   await expectDone(ana.run(['certs request', '--discard']))
+})
+
+test('ben cancels the addition of a node that his file never had, and its host keeps no state', async () => {
+  for (const site of [ana, ben]) site.env['KEY'] = 'new'
+  await labReset(['node2'])
+  ana.edit({ nodes: { ...ana.inventory.nodes, node2: { address: labHost('node2').address } } })
+  const killed = await ana.run(['member add', 'node2', '--yes'], { killAfter: '"change-end"' })
+  expect(killed.signal, eventText(killed)).toBe('SIGKILL')
+  const aborted = await ben.run(['member add', 'node2', '--abort'])
+  expect(notesOf(aborted), eventText(aborted)).toContain('etcd-deploy member remove node2')
+  for (const command of ['state fetch --update-inventory', 'member remove node2 --yes', 'plan --detailed-exitcode'])
+    await expectDone(ben.run(command))
+  expect(await hostOutput('node2', 'find /var/lib -name test.age')).toBe('')
 })
