@@ -126,6 +126,7 @@ describe('reboots', { timeout }, () => {
 
 test('resumes on another host if one has died in its turn', { timeout }, async () => {
   await labReset(['node4'])
+  onTestFinished(async () => void (await labReset(['node4'])))
   // The leader is the last. A failure on the first host would end the operation.
   const lost = (await leadership('node1')).leader as NodeName
   await hostOutput(lost, 'touch /tmp/dying')

@@ -129,9 +129,10 @@ export async function issue(turn: Turn, name: string): Promise<() => Promise<voi
   const read = (file: string): string => readFileSync(join(turn.controller.folder, name, file), 'utf8')
   const pair = { cert: read(`${name}.crt`), key: read(`${name}.key`) }
   const { url } = turn.pick(turn.world.clients.endpoints())
+  const admits = (): Promise<boolean> => isAdmitted(url, { ...pair, ca: read('ca.crt') })
   // The command needs no member, so it may end before they have started again.
-  if (turn.wasHit) await untilHealthy(() => isAdmitted(url, { ...pair, ca: read('ca.crt') }))
-  failIfAny([!(await isAdmitted(url, { ...pair, ca: read('ca.crt') })) && `${url} rejects the new client ${name}`])
+  if (turn.wasHit) await untilHealthy(admits)
+  failIfAny([!(await admits()) && `${url} rejects the new client ${name}`])
   return async () => {
     await turn.reach(['certs', 'revoke', name])
     turn.model.revoked.push(pair)
