@@ -1,14 +1,15 @@
 import { lstat, stat } from 'node:fs/promises'
-import { dirname, join, resolve } from 'node:path'
+import { dirname, join, relative, resolve } from 'node:path'
 
 import { cosmiconfig } from 'cosmiconfig'
 
 import { exitCode, usageError, DeployError } from '#base/errors.ts'
 import { suggestAsIs } from '#base/suggest.ts'
 import { loadJson } from './loading/json.ts'
-import { loadModule } from './loading/module.ts'
+import { importsOf, loadModule } from './loading/module.ts'
 import type { Cluster } from './model.ts'
 import { examineInventory, refusal } from './resolve.ts'
+import { mayRepeatKeys } from './source/may-repeat-keys.ts'
 import { readSource } from './source/read.ts'
 
 const modules = ['inventory', 'etcd-deploy.config'].flatMap((name) =>
@@ -34,23 +35,23 @@ export async function openInventory(
   const source = (): Promise<string> => readSource(file).catch(() => '')
   const examined = examineInventory(inventory, { file, connects })
   if (examined.kind === 'right') {
-    examined.cluster.warnings.push(...(await pastedTwice(await source())))
+    examined.cluster.warnings.push(...(await repeatedKeyWarnings(file)))
     return { file, inventory, cluster: examined.cluster, source }
   }
   const { linesOf } = await import('./source/line-of.ts')
   throw refusal(file, examined.problems, linesOf(await source()))
 }
 
-/**
- * Finds duplicate keys, as after pasting an example from the docs. The parser is slow to load, so it runs only if a
- * text search finds one of the usual section keys twice.
- */
-async function pastedTwice(source: string): Promise<string[]> {
-  const starts = source.matchAll(/^(?: {0,4}|\t)["']?(settings|tls|clients|backup|binaries|service|paths|ssh)["']?:/gm)
-  const keys = [...starts].map(([, key]) => key)
-  if (new Set(keys).size === keys.length) return []
-  const { repeatedKeys } = await import('./source/repeated-keys.ts')
-  return repeatedKeys(source)
+/** Checks the inventory and the files that it imports. The parser is slow to load, so a scan comes first. */
+async function repeatedKeyWarnings(inventory: string): Promise<string[]> {
+  const warnings = [inventory, ...importsOf(inventory)].map(async (file) => {
+    const source = await readSource(file).catch(() => '')
+    if (!mayRepeatKeys(source)) return []
+    const { repeatedKeys } = await import('./source/repeated-keys.ts')
+    const place = file === inventory ? '' : `${relative(dirname(inventory), file)}: `
+    return repeatedKeys(source).map((warning) => place + warning)
+  })
+  return (await Promise.all(warnings)).flat()
 }
 
 interface LoadOptions {

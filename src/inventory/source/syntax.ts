@@ -75,13 +75,19 @@ export function usesOf(file: File, name: string): number {
 }
 
 /** Returns all nodes except names of properties: `a.ip` and `{ ip: 1 }` do not use a constant `ip`. */
-export function nodesIn(node: Node): Node[] {
-  const isComputed = 'computed' in node && node.computed
-  const inner = Object.entries(node).flatMap(([key, value]: [string, unknown]) => {
-    if (/comments$/i.test(key) || (!isComputed && (key === 'key' || key === 'property'))) return []
-    return [value].flat().filter(isNode).flatMap(nodesIn)
-  })
-  return [node, ...inner]
+export function nodesIn(root: Node): Node[] {
+  const nodes: Node[] = []
+  // No recursion, as a long chain of calls or operators would overflow the stack.
+  const waiting = [root]
+  for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
+    nodes.push(node)
+    const isComputed = 'computed' in node && node.computed
+    const inner = Object.entries(node).flatMap(([key, value]: [string, unknown]) =>
+      /comments$/i.test(key) || (!isComputed && (key === 'key' || key === 'property')) ? [] : value,
+    )
+    for (const each of inner.toReversed()) if (isNode(each)) waiting.push(each)
+  }
+  return nodes
 }
 
 export function lineOf({ loc }: Node): string {

@@ -298,7 +298,7 @@ test('a key that was pasted a second time is named, but not the same key of anot
   await writeFile(join(folder, 'once.ts'), inventory(''))
   const { outcomes } = await loadAll(['twice.ts', 'once.ts'], folder)
   expect(outcomes.map(({ cluster }) => cluster?.warnings.filter((each) => each.includes('merge')))).toEqual([
-    ['settings is set in line 2 and line 5, and only the last one counts: merge them'],
+    ['settings is set in line 2 and line 5, and only the last one counts: merge them, or rename one'],
     [],
   ])
 })
