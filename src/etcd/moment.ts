@@ -1,4 +1,5 @@
 import { usageError } from '#base/errors.ts'
+import { dateOf, offsetMs, parseTime, type ClockTime } from '#base/written-time.ts'
 
 /** A point in the past of a cluster, as the user has named it. */
 export type Moment = TimeMoment | { kind: 'revision'; revision: number }
@@ -28,16 +29,13 @@ export function momentOf(
   throw usageError(`--revision needs a whole number from 1, not ${JSON.stringify(revision.slice(0, 40))}`)
 }
 
-/**
- * Reads a date, a time, both, `10m ago` or the name of a backup. Without a zone, the time is that of the controller.
- */
+/** Reads a time or the name of a backup. Without a zone, the time is that of the controller. */
 export function pastTime(text: string, flag: string, nowMs: number): TimeMoment {
-  const agoMs = text.length > 60 ? undefined : ago(text.trim(), nowMs)
-  const [timeMs, againMs] = agoMs === undefined ? onCalendar(text.trim(), nowMs) : [agoMs]
+  const [timeMs, againMs] = timesOf(text.trim(), nowMs)
   if (timeMs === undefined || !(timeMs >= 0))
     throw usageError(
       `${flag} ${JSON.stringify(text.slice(0, 60))} is not a valid time`,
-      `write it like 14:02, 'yesterday 23:50', '2026-03-01 14:02:30', '14:02 UTC', 2026-03-01T14:02:30+01:00 or '10m ago'`,
+      `write it like 14:02, 'yesterday 23:50', '2026-03-01 14:02:30', '14:02 UTC', 2026-03-01T14:02:30+01:00, 'Mar 1 14:02' or '10m ago'`,
     )
   if (timeMs <= nowMs) return { kind: 'time', timeMs, ...(againMs !== undefined && againMs <= nowMs && { againMs }) }
   throw usageError(
@@ -107,48 +105,27 @@ export function spanText(spanMs: number): string {
   return minutes < 120 ? `${minutes} min` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`
 }
 
-const unitsMs: readonly [RegExp, number][] = [
-  [/^(s|secs?|seconds?)$/i, 1000],
-  [/^(m|mins?|minutes?)$/i, 60_000],
-  [/^(h|hours?)$/i, 3_600_000],
-  [/^(d|days?)$/i, 86_400_000],
-]
-
-function ago(text: string, nowMs: number): number | undefined {
-  const amounts = /^((?:\d+(?:\.\d+)? ?[a-z]+ ?)+) ago$/i.exec(text)?.[1]
-  if (amounts === undefined) return undefined
-  let timeMs = nowMs
-  for (const [, amount, unit = ''] of amounts.matchAll(/([\d.]+) ?([a-z]+)/gi))
-    timeMs -= Number(amount) * (unitsMs.find(([pattern]) => pattern.test(unit))?.[1] ?? Number.NaN)
-  return Math.round(timeMs)
-}
-
-const calendar =
-  /^(?:(?<date>\d{4}-\d\d-\d\d)|(?<day>today|yesterday))?(?:(?:^|[T ])(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?<fraction>\.\d+)?)?)? ?(?:(?<utc>Z|UTC)|(?<sign>[+-])(?<hours>[01]\d):?(?<minutes>[0-5]\d)?)?$/i
-
 /** The job of a backup reads the clock just before it asks for the snapshot, and rounds it down. */
 export const backupLagMs = 2000
 const dayMs = 86_400_000
 
 /** Returns each time at which the clocks showed this: none for an invalid text, and two at the end of summer time. */
-function onCalendar(text: string, nowMs: number): number[] {
+function timesOf(text: string, nowMs: number): number[] {
   const ofBackup = text.replace(/^(.{10}T\d\d)-(\d\d)-(\d\dZ)(?:-[\w.-]+)?$/, '$1:$2:$3')
   if (ofBackup !== text)
-    return onCalendar(ofBackup, nowMs).map((timeMs) => Math.max(timeMs, Math.min(nowMs, timeMs + backupLagMs)))
-  const { date, day, hour, minute = '00', second = '00', fraction = '', ...zone } = calendar.exec(text)?.groups ?? {}
-  if (date === undefined && hour === undefined) return []
-  const givenOffset = Number(`${zone['sign']}1`) * (Number(zone['hours']) * 60 + Number(zone['minutes'] ?? 0))
-  const offset = zone['utc'] === undefined ? givenOffset : 0
-  const offsetMsAt = (timeMs: number): number =>
-    60_000 * (Number.isNaN(offset) ? -new Date(timeMs).getTimezoneOffset() : offset)
-  const namedDay = new Date(nowMs + offsetMsAt(nowMs) - (day?.toLowerCase() === 'yesterday' ? dayMs : 0))
-  const clock = `${date ?? namedDay.toISOString().slice(0, 10)}T${(hour ?? '').padStart(2, '0')}:${minute}:${second}`
+    return timesOf(ofBackup, nowMs).map((timeMs) => Math.max(timeMs, Math.min(nowMs, timeMs + backupLagMs)))
+  const time = parseTime(text, nowMs)
+  if (time === undefined) return []
+  if (time.kind === 'clock') return onCalendar(time, nowMs)
+  return [time.kind === 'ago' ? Math.round(nowMs - time.agoMs) : time.timeMs]
+}
+
+function onCalendar(time: ClockTime, nowMs: number): number[] {
+  const clock = `${dateOf(time, nowMs)}T${time.time}`
   const clockMs = Date.parse(`${clock}Z`)
-  // `Date` turns 30 February into a day of March.
-  if (Number.isNaN(clockMs) || !new Date(clockMs).toISOString().startsWith(clock)) return []
-  const near = [...new Set([clockMs - dayMs, clockMs + dayMs].map((timeMs) => clockMs - offsetMsAt(timeMs)))]
-  const times = near.filter((timeMs) => timeMs + offsetMsAt(timeMs) === clockMs)
-  if (times.length > 0) return times.map((timeMs) => timeMs + Math.floor(Number(`0${fraction}`) * 1000))
+  const near = [...new Set([clockMs - dayMs, clockMs + dayMs].map((timeMs) => clockMs - offsetMs(time.zone, timeMs)))]
+  const times = near.filter((timeMs) => timeMs + offsetMs(time.zone, timeMs) === clockMs)
+  if (times.length > 0) return times.map((timeMs) => timeMs + time.fractionMs)
   const examples = near.toReversed().map((timeMs) => `'${timeText(timeMs)}'`)
   throw usageError(
     `the clocks have skipped ${clock.replace('T', ' ')}, at the change to summer time`,

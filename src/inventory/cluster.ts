@@ -1,3 +1,4 @@
+import { durationS } from '#base/duration.ts'
 import { checkVersion } from '#etcd/releases/versions.ts'
 import { checkSettings } from '#etcd/settings/settings.ts'
 import type {
@@ -10,7 +11,7 @@ import type {
   NodeOptions,
   TimeoutOptions,
 } from './define.ts'
-import { intervalS, timeoutMs } from './duration.ts'
+import { timeoutMs } from './duration.ts'
 import { parseJump } from './jump-text.ts'
 import type {
   Auth,
@@ -197,10 +198,10 @@ function backupOf(backup: BackupOptions, service: string, at: Surroundings): Bac
     return source === undefined ? [] : [[name, source]]
   })
   return {
-    everyS: intervalS(every) ?? NaN,
+    everyS: durationS(every) ?? NaN,
     ...plainOf('backup', backup),
-    ...(test !== undefined && { testS: intervalS(test) ?? NaN }),
-    ...(journal !== undefined && { journalS: intervalS(journal) ?? NaN }),
+    ...(test !== undefined && { testS: durationS(test) ?? NaN }),
+    ...(journal !== undefined && { journalS: durationS(journal) ?? NaN }),
     directory: canonicalPath(directory ?? `/var/backups/${service}`),
     metricsDirectory: canonicalPath(metricsDirectory ?? '/var/lib/prometheus/node-exporter'),
     ...(copyWith !== undefined && { copyWith }),

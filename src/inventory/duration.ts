@@ -1,4 +1,5 @@
-import { durationMs } from '#etcd/settings/units.ts'
+import { durationMs } from '#base/duration.ts'
+import { quoted } from './network/address.ts'
 
 /** Converts `90_000`, `'90s'` or `'1m30s'` to milliseconds. Returns undefined for anything else. */
 export function timeoutMs(value: number | string): number | undefined {
@@ -14,9 +15,11 @@ export function timeoutProblem(value: number | string): string | undefined {
   return ms >= 1 && ms <= longestMs ? undefined : `${JSON.stringify(value)} is not a valid timeout: 1ms to 24h`
 }
 
-/** Converts `'30m'`, `'6h'` or `'7d'` to seconds. */
-export function intervalS(text: string): number | undefined {
-  const [, count = '', unit = ''] = /^(\d{1,5})([mhd])$/.exec(text) ?? []
-  const seconds = { m: 60, h: 3600, d: 86_400 }[unit]
-  return seconds === undefined ? undefined : Number(count) * seconds
+/** Checks a duration in whole seconds. The limits are durations too. */
+export function intervalProblem(text: string, least: string, most: string): string | undefined {
+  const [ms, leastMs = 0, mostMs = 0] = [text, least, most].map(durationMs)
+  if (ms === undefined)
+    return `${quoted(text)} is not a duration: write numbers with units, as in '30m', '1h30m' or '7d'`
+  if (ms < leastMs || ms > mostMs) return `${quoted(text)} is not between ${least} and ${most}`
+  return ms % 1000 === 0 ? undefined : `${quoted(text)} is not a whole number of seconds`
 }

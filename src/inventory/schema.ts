@@ -2,7 +2,7 @@ import { z } from 'zod'
 
 import type { Settings } from '#etcd/settings/settings.ts'
 import { authNameProblem, keyProblem } from './auth-names.ts'
-import { intervalS, timeoutProblem } from './duration.ts'
+import { intervalProblem, timeoutProblem } from './duration.ts'
 import { jumpProblem } from './jump-text.ts'
 import { accountProblem, dropInProblem, loginProblem, nameProblem, subjectProblem, unitNameProblem } from './names.ts'
 import { addressProblem, listenProblem, quoted, sanProblem, sshHostProblem } from './network/address.ts'
@@ -250,23 +250,15 @@ const service = z.strictObject({
   dropIn: z.array(text(dropInProblem)).exactOptional(),
 })
 
-const interval = text((value) => {
-  const seconds = intervalS(value)
-  if (seconds === undefined) return `${quoted(value)} is not an interval: write '30m', '6h' or '7d'`
-  return seconds >= 600 && seconds <= 90 * 86_400 ? undefined : `${quoted(value)} is not between 10m and 90d`
-})
-const journalInterval = text((value) => {
-  const seconds = intervalS(value) ?? 0
-  return seconds >= 60 && seconds <= 3600 ? undefined : `${quoted(value)} is not an interval between '1m' and '1h'`
-})
+const interval = (least: string, most: string) => text((value) => intervalProblem(value, least, most))
 const kept = whole(0, 10_000, 'a number of backups').exactOptional()
 const backup = z.strictObject({
-  every: interval,
+  every: interval('10m', '90d'),
   keep: z
     .strictObject({ last: whole(1, 10_000, 'a number of backups').exactOptional(), daily: kept, weekly: kept })
     .exactOptional(),
-  test: interval.exactOptional(),
-  journal: journalInterval.exactOptional(),
+  test: interval('10m', '90d').exactOptional(),
+  journal: interval('1m', '1h').exactOptional(),
   directory: text((path) => hostPathProblem(path) ?? ownFolderProblem(path, 'data')).exactOptional(),
   metricsDirectory: text(hostPathProblem).exactOptional(),
   copyWith: commandWords
@@ -302,12 +294,8 @@ const keys = z.array(
   ),
 )
 const authName = text(authNameProblem)
-const tokenTtl = text((value) => {
-  const seconds = intervalS(value) ?? 0
-  return seconds >= 60 && seconds <= 365 * 86_400 ? undefined : `${quoted(value)} is not a time between '1m' and '365d'`
-})
 const auth = z.strictObject({
-  tokenTtl: tokenTtl.exactOptional(),
+  tokenTtl: interval('1m', '365d').exactOptional(),
   root: z.strictObject({ password: secret }).exactOptional(),
   roles: z
     .record(

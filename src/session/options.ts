@@ -1,3 +1,5 @@
+import { durationS } from '#base/duration.ts'
+
 export interface CommonOptions {
   inventory?: string
   json?: true
@@ -16,8 +18,8 @@ export function flagOf(option: string): string {
   return `--${option.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
 }
 
-/** Parses a number of days, such as `30` or `30d`. Returns undefined if it is invalid. */
+/** Parses a whole number of days, such as `30`, `30d` or `720h`. Returns undefined if it is invalid. */
 export function daysOf(text: string): number | undefined {
-  const days = /^(\d{1,5})d?$/.exec(text.trim())?.[1]
-  return days === undefined || Number(days) > 36_500 ? undefined : Number(days)
+  const days = (durationS(/^\s*\d+\s*$/.test(text) ? `${text}d` : text) ?? NaN) / 86_400
+  return Number.isInteger(days) && days <= 36_500 ? days : undefined
 }

@@ -1,8 +1,9 @@
+import { durationMs, goDuration } from '#base/duration.ts'
 import { nearest } from '#base/nearest.ts'
+import { byteCount } from '#base/size.ts'
 import { atLeast } from '../releases/versions.ts'
 import { fitsEnvFile } from './env-line.ts'
 import { featureGates, isSince, type Flag } from './flags.ts'
-import { byteCount, durationMs } from './units.ts'
 
 /** A value in etcd's own form, or why it is invalid. */
 export type ReadValue = { value: string } | { message: string; next?: string }
@@ -59,7 +60,12 @@ function readDuration(flag: Flag, value: unknown): ReadValue {
   const expected = "a duration with its unit, such as '100ms', '30s' or '1h30m'"
   const ms = typeof value === 'string' ? durationMs(value) : undefined
   if (typeof value !== 'string' || ms === undefined) return mustBe(expected, value)
-  return flag.min !== undefined && ms === 0 ? mustBe('a duration above zero', value) : { value }
+  return flag.min !== undefined && ms === 0 ? mustBe('a duration above zero', value) : { value: forEtcd(value, ms) }
+}
+
+/** Keeps a text that Go can read, because another spelling would restart the members. */
+function forEtcd(text: string, ms: number): string {
+  return /^(0|([\d.]+([nuµμm]?s|m|h))+)$/.test(text) ? text : goDuration(ms)
 }
 
 interface TimeForm {
@@ -78,7 +84,8 @@ function readTime(flag: Flag, value: unknown, { unitMs, unit, expected }: TimeFo
 function readRetention(_flag: Flag, value: unknown): ReadValue {
   const count = wholeNumber(value)
   if (count !== undefined && count >= 0) return { value: String(count) }
-  if (typeof value === 'string' && durationMs(value) !== undefined) return { value }
+  const ms = typeof value === 'string' ? durationMs(value) : undefined
+  if (ms !== undefined) return { value: forEtcd(String(value), ms) }
   return mustBe("a duration such as '1h', or a number of revisions with 'auto-compaction-mode': 'revision'", value)
 }
 

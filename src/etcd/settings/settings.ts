@@ -1,10 +1,12 @@
+import type { Duration } from '#base/duration.ts'
 import { nearest } from '#base/nearest.ts'
+import type { Bytes } from '#base/size.ts'
 import { insteadOfUrls } from '../one-port.ts'
 import { compareVersions, minorSeries } from '../releases/versions.ts'
 import { type FeatureGate, type Flag, type FlagName, flags, hasFlag } from './flags.ts'
+import { unitWarnings } from './missing-units.ts'
 import { checkTogether } from './setting-rules.ts'
 import { readValue } from './setting-values.ts'
-import type { Bytes, Duration } from './units.ts'
 
 export { envFileLine, envName } from './env-line.ts'
 
@@ -42,7 +44,8 @@ export function checkSettings(settings: Record<string, unknown>, version: string
     else problems.push({ path, ...read })
   }
   const together = checkTogether(values, version)
-  return { values, problems: [...problems, ...together.problems], warnings: together.warnings }
+  const warnings = [...together.warnings, ...unitWarnings(settings, values)]
+  return { values, problems: [...problems, ...together.problems], warnings }
 }
 
 interface ValueOfType {

@@ -36,9 +36,7 @@ export function diagnose(options: DiagnoseOptions): Promise<ExitCode> {
 }
 
 export function periodOf({ since, until }: Pick<DiagnoseOptions, 'since' | 'until'>, nowMs: number): Period {
-  // As in `logs`, a duration alone counts back from now.
-  const timeOf = (text: string, flag: string): number =>
-    pastTime(/^(?:[\d.]{1,9} ?(?:[smhd]|min)){1,4}$/.test(text) ? `${text} ago` : text, flag, nowMs).timeMs
+  const timeOf = (text: string, flag: string): number => pastTime(text, flag, nowMs).timeMs
   const untilMs = until === undefined || until === 'now' ? undefined : timeOf(until, '--until')
   const sinceMs = since === undefined ? Math.max(0, (untilMs ?? nowMs) - 3_600_000) : timeOf(since, '--since')
   if (sinceMs < (untilMs ?? Infinity)) return { sinceMs, untilMs }

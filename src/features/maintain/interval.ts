@@ -2,12 +2,6 @@ export const dayS = 86_400
 
 const units = { d: dayS, h: 3600, m: 60, s: 1 }
 
-/** Converts `30s`, `30m`, `6h` or `1d`. */
-export function secondsOf(text: string): number | undefined {
-  const [, count = '', unit] = /^([1-9]\d{0,4})([smhd])$/.exec(text) ?? []
-  return unit === undefined ? undefined : Number(count) * units[unit as keyof typeof units]
-}
-
 export function intervalText(seconds: number): string {
   const [unit, size] = Object.entries(units).find(([, each]) => seconds % each === 0) ?? ['s', 1]
   return `${seconds / size}${unit}`

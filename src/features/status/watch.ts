@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
+import { durationMs } from '#base/duration.ts'
 import { exitCode, usageError } from '#base/errors.ts'
-import { timeoutMs } from '#inventory/duration.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { withHostOutput, type HostOutputSession } from '#session/host-output-session.ts'
 import type { CommonOptions } from '#session/options.ts'
@@ -119,7 +119,7 @@ async function openView(
 /** Reads a duration. A number without a unit means seconds, as in `watch`. */
 function interval(watch: string | true | undefined): number {
   if (watch === true || watch === undefined) return 2000
-  const ms = timeoutMs(/^\d+$/.test(watch) ? `${watch}s` : watch)
+  const ms = durationMs(/^[\d.]+$/.test(watch) ? `${watch}s` : watch)
   if (ms !== undefined && ms >= 1000 && ms <= 3_600_000) return ms
   throw usageError(
     `--watch: ${watch} is no interval from 1s to 1h`,

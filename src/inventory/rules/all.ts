@@ -13,6 +13,7 @@ import { deliveryProblems } from './deliveries.ts'
 import { listenProblems } from './listen.ts'
 import { settingsProblems } from './settings.ts'
 import { signerProblems } from './signer.ts'
+import { timeoutWarnings } from './timeouts.ts'
 import { transportProblems } from './transport.ts'
 
 export interface Verdict {
@@ -51,6 +52,7 @@ export function judge(inventory: Partly<Inventory>): Verdict {
       ...mirrorWarnings(inventory.binaries),
       ...backupWarnings(inventory),
       ...authWarnings(inventory),
+      ...timeoutWarnings(inventory),
     ],
   }
 }

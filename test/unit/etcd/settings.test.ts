@@ -16,6 +16,10 @@ describe('values are converted to etcd’s own form', () => {
     ['auto-compaction-retention', '1h', '1h'],
     ['auto-compaction-retention', 8, '8'],
     ['grpc-keepalive-interval', '2h', '2h'],
+    ['grpc-keepalive-interval', '120m0s', '120m0s'],
+    ['grpc-keepalive-interval', '1 min 30 s', '90s'],
+    ['auto-compaction-retention', '3d', '72h'],
+    ['auth-token-ttl', '1d', '86400'],
     ['snapshot-count', 10_000, '10000'],
     ['snapshot-count', '10000', '10000'],
     ['pre-vote', true, 'true'],
@@ -54,7 +58,7 @@ describe('the error for an invalid value shows the expected form', () => {
     ['election-timeout', '51s', /at most 50000 ms/],
     ['auth-token-ttl', '1500ms', /whole seconds/],
     ['grpc-keepalive-interval', 30, /with its unit/],
-    ['grpc-keepalive-interval', '1d', /with its unit/],
+    ['grpc-keepalive-interval', '1M', /with its unit/],
     ['compact-hash-check-time', '0s', /above zero/],
     ['snapshot-count', 1.5, /whole number/],
     ['snapshot-count', -1, /at least 0/],
@@ -355,7 +359,7 @@ test('the type contains exactly the flags that can be set, with the types of the
     'feature-gates': { LeaseCheckpoint: true },
     'max-txn-ops': 512,
     // @ts-expect-error not a duration
-    'election-timeout': '1 second',
+    'election-timeout': '1 moment',
     // @ts-expect-error not a boolean
     'pre-vote': 'on',
     // @ts-expect-error not one of its values

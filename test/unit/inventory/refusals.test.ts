@@ -253,8 +253,8 @@ describe('invalid values', () => {
     ],
     [
       'a duration in words',
-      minimal({ ssh: { timeouts: { start: '5 minutes' } } }),
-      "ssh.timeouts.start: \"5 minutes\" is not a duration: write milliseconds as a number, or units as in '90s', '1m30s'",
+      minimal({ ssh: { timeouts: { start: 'five minutes' } } }),
+      "ssh.timeouts.start: \"five minutes\" is not a duration: write milliseconds as a number, or units as in '90s', '1m30s'",
     ],
     [
       'a unit name with .service',

@@ -1,6 +1,6 @@
+import { durationMs } from '#base/duration.ts'
 import { placeIn } from '#etcd/reported-url.ts'
 import { defaultOf, flagIn } from '#etcd/settings/flag-defaults.ts'
-import { durationMs } from '#etcd/settings/units.ts'
 import { demandsCertificate, type Port } from '#found/admission.ts'
 import { clientCommonNames } from '#found/config-file.ts'
 import type { FoundSettings } from '#found/settings.ts'

@@ -1,5 +1,6 @@
 import { createHash, generateKeyPairSync } from 'node:crypto'
 
+import { durationMs, goDuration } from '#base/duration.ts'
 import { refusedError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
@@ -9,7 +10,6 @@ import { bytesContent } from '#desired/file.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
 import { defaultTokenTtl } from '#inventory/auth-names.ts'
-import { intervalS } from '#inventory/duration.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
@@ -76,9 +76,8 @@ function additionsOf(cluster: Cluster, pem: string): Additions {
   const path = layoutOf(cluster).tokenKey
   const { user: owner, group } = cluster.service
   const file = { path, mode: 0o600, owner, group, shows: 'secret' as const, content: bytesContent(Buffer.from(pem)) }
-  // Go's durations have no days. Another spelling of the default would restart all members.
-  const minutes = (intervalS(cluster.auth?.tokenTtl ?? defaultTokenTtl) ?? NaN) / 60
-  const ttl = minutes % 60 === 0 ? `${minutes / 60}h` : `${minutes}m`
+  // Another spelling of the same time would restart all members.
+  const ttl = goDuration(durationMs(cluster.auth?.tokenTtl ?? defaultTokenTtl) ?? NaN)
   return {
     keys: [{ what: 'key for login tokens', files: [file] }],
     environment: { ETCD_AUTH_TOKEN: `jwt,priv-key=${path},sign-method=ES256,ttl=${ttl}`, [idVariable]: idOf(pem) },

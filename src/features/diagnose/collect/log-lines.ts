@@ -1,5 +1,5 @@
+import { durationMs } from '#base/duration.ts'
 import { plainWord } from '#base/plain-word.ts'
-import { durationMs } from '#etcd/settings/units.ts'
 import { sum } from '../numbers.ts'
 import type { EventKind, LogEvent } from '../recording.ts'
 import { prefixOf } from './prefix.ts'

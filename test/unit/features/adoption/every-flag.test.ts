@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 
+import { durationMs } from '#base/duration.ts'
 import { memberEnv } from '#deployed/member-env.ts'
 import { envName } from '#etcd/settings/env-line.ts'
 import { defaultOf } from '#etcd/settings/flag-defaults.ts'
 import { flags, hasFlag, type Flag } from '#etcd/settings/flags.ts'
-import { durationMs } from '#etcd/settings/units.ts'
 import { obstaclesTo } from '#features/adoption/obstacles/obstacles.ts'
 import type { FoundProcess } from '#found/processes.ts'
 import type { Node } from '#inventory/model.ts'

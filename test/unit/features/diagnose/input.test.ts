@@ -53,6 +53,11 @@ test('the period is the hour before its end, unless --since names its start', ()
   expect(periodOf({}, 10 * hour)).toEqual({ sinceMs: 9 * hour })
   expect(periodOf({ since: '1h30m' }, 10 * hour)).toEqual({ sinceMs: 8.5 * hour })
   expect(periodOf({ until: '03:00 UTC' }, 10 * hour)).toEqual({ sinceMs: 2 * hour, untilMs: 3 * hour })
+  expect(periodOf({ since: 'yesterday UTC' }, 58 * hour)).toEqual({ sinceMs: 24 * hour })
+  expect(periodOf({ since: 'Jan 1 03:00:00 UTC', until: '-1h' }, 34 * hour)).toEqual({
+    sinceMs: 3 * hour,
+    untilMs: 33 * hour,
+  })
   for (const options of [{ since: '1h', until: '2h' }, { since: 'soon' }])
     expect(() => periodOf(options, 10 * hour)).toThrow(expect.objectContaining({ exitCode: 2 }))
 })

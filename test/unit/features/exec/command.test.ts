@@ -112,11 +112,17 @@ test('without a command, refers to --help', async () => {
 
 test.each([
   [{}, ['--lines=100']],
-  [{ since: '10m' }, ['--lines=all', '--since=-10m']],
-  [{ since: '1h30m', follow: true as const }, ['--lines=all', '--since=-1h30m', '--follow']],
+  [{ since: '10m' }, ['--lines=all', '--since=-600s']],
+  [{ since: '1h30m', follow: true as const }, ['--lines=all', '--since=-5400s', '--follow']],
   [{ since: '2026-11-21T12:00:00Z' }, ['--lines=all', '--since=@1795262400']],
   [{ since: '2026-11-21T13:00:00+01:00' }, ['--lines=all', '--since=@1795262400']],
-  [{ since: '2026-11-21 12:00' }, ['--lines=all', '--since=2026-11-21 12:00']],
+  [{ since: '2026-11-21 12:00' }, ['--lines=all', '--since=2026-11-21 12:00:00']],
+  [{ since: '2026-11-21-12:00' }, ['--since=2026-11-21 12:00:00']],
+  [{ since: 'Nov 21 12:00:05 2026' }, ['--since=2026-11-21 12:00:05']],
+  [{ since: '2026-11-21 13:00 Europe/Berlin' }, ['--since=@1795262400']],
+  [{ since: 'today 9:30' }, ['--since=09:30:00']],
+  [{ since: 'yesterday' }, ['--since=yesterday']],
+  [{ since: '1M ago' }, ['--since=1M ago']],
   [{ since: '$(id)' }, ['--lines=all', '--since=$(id)']],
 ])('logs %j calls journalctl with %j', (options, last) => {
   const words = journalWords('etcd-events', options)

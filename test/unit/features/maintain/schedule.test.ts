@@ -2,8 +2,9 @@ import { execFileSync, spawnSync } from 'node:child_process'
 
 import { afterEach, describe, expect, test, vi } from 'vitest'
 
+import { durationS } from '#base/duration.ts'
 import type { DeployErrors } from '#base/errors.ts'
-import { intervalFor, intervals, intervalText, isTooSlow, secondsOf } from '#features/maintain/interval.ts'
+import { intervalFor, intervals, intervalText, isTooSlow } from '#features/maintain/interval.ts'
 import { nextRecord } from '#features/maintain/last-run.ts'
 import { cronLine, serviceText, timerText, type Job } from '#features/maintain/timer/job.ts'
 import { outcomeOf } from '#features/maintain/timer/trial.ts'
@@ -24,9 +25,8 @@ test('a nightly run is too slow for certificates of five days', () => {
   expect([5, 6].map((days) => isTooSlow(86_400, days * 86_400))).toEqual([true, false])
 })
 
-test('each interval is read as it is printed, and rubbish is not', () => {
-  expect(intervals.map(intervalText).map(secondsOf)).toEqual(intervals)
-  expect(['', '0m', '1', '1.5h', '1w', '1h30m'].filter(secondsOf)).toEqual([])
+test('each interval is read as it is printed', () => {
+  expect(intervals.map(intervalText).map(durationS)).toEqual(intervals)
 })
 
 test('a person does not hide a stopped schedule, and a job without --every counts as one', () => {

@@ -1,0 +1,35 @@
+import { usageError } from '#base/errors.ts'
+import { dateOf, offsetMs, parseTime } from '#base/written-time.ts'
+
+/**
+ * Spells `--since` so that all versions of journalctl and `date` read it. The clock of the host counts for `10m`, and
+ * its zone for a time without one.
+ */
+export function sinceWords(since: string, nowMs: number): { journalctl: string; date: string } {
+  if (since.trim() === '')
+    throw usageError(
+      '--since: the time is empty',
+      "examples: --since 10m, --since '2026-11-21 12:00', --since 2026-11-21T12:00:00Z",
+    )
+  // journalctl has further forms, and reads `M` as months.
+  const time = /\d ?M(?![A-Za-z])/.test(since) ? undefined : parseTime(since, nowMs)
+  if (time === undefined) return forBoth(since)
+  if (time.kind === 'instant') return forBoth(`@${Math.floor(time.timeMs / 1000)}`)
+  if (time.kind === 'ago') {
+    const seconds = Math.ceil(time.agoMs / 1000)
+    return { journalctl: `-${seconds}s`, date: `${seconds} seconds ago` }
+  }
+  const date = dateOf(time, nowMs)
+  if (time.zone !== undefined) {
+    const clockMs = Date.parse(`${date}T${time.time}Z`)
+    return forBoth(`@${(clockMs - offsetMs(time.zone, clockMs - offsetMs(time.zone, clockMs))) / 1000}`)
+  }
+  if (time.day === 'today') return forBoth(time.time)
+  // The days of `date` do not begin at midnight, and journalctl takes no time after `yesterday`.
+  if (time.day === 'yesterday' && time.time === '00:00:00') return { journalctl: 'yesterday', date: 'yesterday 00:00' }
+  return forBoth(`${date} ${time.time}`)
+}
+
+function forBoth(word: string): { journalctl: string; date: string } {
+  return { journalctl: word, date: word }
+}

@@ -1,0 +1,31 @@
+import type { Inventory } from '../define.ts'
+import { pathText } from '../mistakes/describe.ts'
+import type { Partly } from '../partly.ts'
+
+type Path = (string | number)[]
+
+/** Warns of timeouts below a second that have no unit. Other tools count them in seconds. */
+export function timeoutWarnings({ ssh, nodes = {}, tls }: Partly<Inventory>): string[] {
+  return [
+    ...inSeconds(['ssh', 'timeouts'], ssh?.timeouts),
+    ...Object.entries(nodes).flatMap(([name, node]) =>
+      inSeconds(['nodes', name, 'ssh', 'timeouts'], node?.ssh?.timeouts),
+    ),
+    ...inSeconds(['tls', 'signer'], { timeout: tls?.signer?.timeout }),
+    ...Object.entries(tls?.clients ?? {}).flatMap(([name, client]) =>
+      (client?.deliver?.to ?? []).flatMap((machine, index) =>
+        typeof machine === 'object'
+          ? inSeconds(['tls', 'clients', name, 'deliver', 'to', index, 'timeouts'], machine.timeouts)
+          : [],
+      ),
+    ),
+  ]
+}
+
+function inSeconds(path: Path, timeouts: Record<string, unknown> = {}): string[] {
+  return Object.entries(timeouts).flatMap(([key, value]) =>
+    typeof value === 'number' && value < 1000
+      ? [`${pathText([...path, key])}: ${value} means ${value} ms: add a unit, as in '${value}s'`]
+      : [],
+  )
+}
