@@ -29,6 +29,30 @@ export function suggestAsIs(texts: TemplateStringsArray, ...values: Value[]): st
   return lineOf(words(texts, ...values))
 }
 
+/** Returns a command that the user has typed. A secret that stands in the place of its source is left out. */
+export function retyped(args: Suggestion): string {
+  const takesSource = /^--(?:[\w-]*pass(?:word|phrase)|new|state|(?:ssh-)?sudo)(?:=|$)/
+  const isSource = /^(-|(prompt|yes|no)$|env:|file:)/
+  return lineOf(
+    args.map((word, at) => {
+      const flag = takesSource.exec(word)?.[0] ?? ''
+      const previous = args[at - 1] ?? ''
+      const isValue = flag.endsWith('=') || (takesSource.exec(previous)?.[0] === previous && args[0] !== 'exec')
+      return isValue && !isSource.test(word.slice(flag.length)) ? `${flag}SOURCE` : word
+    }),
+  )
+}
+
+/** Sets the command line of this run, for `typedWithInventory`. */
+export function setTypedCommand(args: Suggestion): void {
+  typed = args
+}
+
+/** Returns the command of this run with a placeholder for its inventory. */
+export function typedWithInventory(): string {
+  return typed === undefined ? '-i FILE' : retyped(typed.toSpliced(endOfOptions(typed), 0, '-i', 'FILE'))
+}
+
 /** Returns arguments that become part of a suggestion later. */
 export function words(texts: TemplateStringsArray, ...values: Value[]): string[] {
   const args: string[] = []
@@ -91,6 +115,7 @@ export function suggestionsIn(text: string): { at: number; line: string; args: S
 const program = 'etcd-deploy'
 const ofOneCluster = new AsyncLocalStorage<string>()
 let namedInventory: string | undefined
+let typed: Suggestion | undefined
 const built = new Map<string, Suggestion>()
 
 function lineOf(args: Suggestion): string {

@@ -3,24 +3,30 @@ import { ownVersion } from '#base/own-version.ts'
 
 export async function main(args: readonly string[]): Promise<number> {
   // Answered before any other module is loaded, because scripts and shell prompts call it often.
-  if (args.length === 1 && (args[0] === '--version' || args[0] === '-V')) {
+  if (args.length === 1 && ['--version', '-V', 'version'].includes(args[0] ?? '')) {
     process.stdout.write(`${ownVersion()}\n`)
     return exitCode.done
   }
   // If a reader closes the pipe (`| head`), a run that changes hosts must continue.
   process.stdout.on('error', reportUnlessClosed)
   process.stderr.on('error', () => {})
-  const [{ program }, { unknownCommand }] = await Promise.all([import('./program.ts'), import('./unknown-command.ts')])
+  const [{ program }, { readCommandLine }, { setTypedCommand }] = await Promise.all([
+    import('./program.ts'),
+    import('./command-line.ts'),
+    import('#base/suggest.ts'),
+  ])
   if (args[0] === 'help' && args.length > 2) return main([...args.slice(1), '--help'])
   let code: number = exitCode.done
   const root = program(ownVersion(), (answer) => (code = answer))
-  const unknown = unknownCommand(root, args)
-  if (unknown !== undefined) {
-    process.stderr.write(unknown)
-    return misused(args, unknown)
+  const line = readCommandLine(root, args)
+  if ('error' in line) {
+    process.stderr.write(line.error)
+    return misused(args, line.error)
   }
+  if (line.warning !== undefined) process.stderr.write(line.warning)
+  setTypedCommand(line.args)
   try {
-    await root.parseAsync(args, { from: 'user' })
+    await root.parseAsync(line.args, { from: 'user' })
   } catch (error) {
     if (!(error instanceof DeployError)) return usageCode(args, error)
     await (await import('#session/print-error.ts')).wordFailure(error)

@@ -29,5 +29,7 @@ export function program(version: string, end: (code: number) => void): Command {
   // After that check, which would not know that an old option takes a list.
   acceptReleasedSpellings(root)
   showInGroups(root)
+  // Otherwise `upgrade --version 3.6.18` would print our version, and succeed.
+  root.enablePositionalOptions()
   return root
 }

@@ -19,10 +19,10 @@ export function unknownCommand(root: CommandUnknownOpts, args: readonly string[]
 }
 
 function messageFor(root: CommandUnknownOpts, group: CommandUnknownOpts, word: string): string {
-  const suggested = suggestions(root, group, word)
+  const suggested = word === 'version' ? [`${root.name()} --version`] : suggestions(root, group, word).map(wholeName)
   return [
     `error: unknown command '${word}'`,
-    ...(suggested.length === 0 ? [] : [`did you mean: ${suggested.map(wholeName).join(', or ')}`]),
+    ...(suggested.length === 0 ? [] : [`did you mean: ${suggested.join(', or ')}`]),
     `(${wholeName(group)} --help lists the commands)`,
     '',
   ].join('\n')

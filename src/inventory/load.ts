@@ -4,7 +4,7 @@ import { dirname, join, relative, resolve } from 'node:path'
 import { cosmiconfig } from 'cosmiconfig'
 
 import { exitCode, usageError, DeployError } from '#base/errors.ts'
-import { suggestAsIs } from '#base/suggest.ts'
+import { suggestAsIs, typedWithInventory } from '#base/suggest.ts'
 import { loadJson } from './loading/json.ts'
 import { importsOf, loadModule } from './loading/module.ts'
 import type { Cluster } from './model.ts'
@@ -99,7 +99,7 @@ async function find(cwd: string): Promise<Loaded> {
   throw new DeployError({
     message: `no inventory in ${resolve(cwd)} or any directory above it`,
     tried: `looked for ${names.join(', ')}`,
-    next: [`name it: ${suggestAsIs`up path/to/inventory.ts`}`, `or create one: ${suggestAsIs`init`}`],
+    next: [`name it: ${typedWithInventory()}`, `or create one: ${suggestAsIs`init`}`],
     exitCode: exitCode.usage,
   })
 }

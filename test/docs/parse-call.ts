@@ -1,18 +1,18 @@
 import type { CommandUnknownOpts, CommanderError } from '@commander-js/extra-typings'
 
 import { suggestFor } from '#base/suggest.ts'
+import { readCommandLine } from '#cli/command-line.ts'
 import { program } from '#cli/program.ts'
-import { unknownCommand } from '#cli/unknown-command.ts'
 
 /** Returns why the program rejects these arguments, or undefined if it accepts them. No command runs. */
 export async function misuse(words: readonly string[]): Promise<CommanderError | Error | undefined> {
   const root = program('0.0.0', () => {})
   for (const command of callable(root)) command.action(() => {})
   for (const command of [root, ...below(root)]) command.configureOutput({ writeErr: () => {}, writeOut: () => {} })
-  const unknown = unknownCommand(root, words)
-  if (unknown !== undefined) return new Error(unknown)
+  const line = readCommandLine(root, words)
+  if ('error' in line) return new Error(line.error)
   try {
-    await root.parseAsync(words, { from: 'user' })
+    await root.parseAsync(line.args, { from: 'user' })
     return undefined
   } catch (error) {
     const { exitCode } = error as CommanderError

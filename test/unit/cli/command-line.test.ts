@@ -1,0 +1,96 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+
+import { ownVersion } from '#base/own-version.ts'
+import { main } from '#cli/main.ts'
+
+/** Each command ends at its first step, which reports the parsed options. */
+const started = vi.hoisted(() => vi.fn<(...args: unknown[]) => number>(() => 0))
+vi.mock('#features/clients/endpoints/command.ts', () => ({ endpoints: started }))
+vi.mock('#features/cluster/init/command.ts', () => ({ init: started }))
+vi.mock('#features/certificates/certs/issue.ts', () => ({ certsIssue: started }))
+vi.mock('#features/exec/logs/command.ts', () => ({ logs: started }))
+vi.mock('#features/exec/command.ts', () => ({ exec: started }))
+
+const printed = { stdout: '', stderr: '' }
+beforeEach(() => {
+  started.mockClear()
+  for (const name of ['stdout', 'stderr'] as const) {
+    printed[name] = ''
+    vi.spyOn(process[name], 'write').mockImplementation((text) => Boolean((printed[name] += String(text))))
+    // Each call of main adds listeners to these streams.
+    vi.spyOn(process[name], 'on').mockReturnThis()
+  }
+  vi.spyOn(process, 'cwd').mockReturnValue('/no/such/directory')
+})
+afterEach(() => vi.restoreAllMocks())
+
+test.each([
+  ['upgrade --version 3.6.18', 'did you mean: etcd-deploy upgrade 3.6.18\n'],
+  ['upgrade -i prod.ts --version=3.6.18 -y', 'did you mean: etcd-deploy upgrade -i prod.ts 3.6.18 -y\n'],
+  ['--version upgrade', 'did you mean: etcd-deploy upgrade VERSION\n'],
+  ['--version 3.6.18 upgrade', "unknown command '3.6.18'"],
+  ['init --version 3.6.18', 'did you mean: etcd-deploy init --etcd 3.6.18\n'],
+  ['up -V', 'etcd-deploy --version\n'],
+  ['up -Version', 'unknown option'],
+  ['member --version', 'unknown option'],
+  ['exec etcd --version', 'unknown option'],
+  ['exec df -h', 'put -- before that command'],
+  ['exec grep -v root /etc/passwd', 'put -- before that command'],
+  ['exec --on node1 node2 -- uptime', 'values of --on with commas'],
+  ['restart -h node1', 'use --on'],
+  ['certs issue app --out --yes', "'--out <dir>' argument missing"],
+  ['certs issue app --san a b', 'values of --san with commas'],
+  ['up prod.ts --dry-run --allow-downtime --on node1', 'did you mean: etcd-deploy plan prod.ts --on node1\n'],
+  ['down --dry-run', 'down has no dry run'],
+  ['restart --node=node1', 'did you mean: etcd-deploy restart --on node1\n'],
+  ['member list -w json', 'did you mean: etcd-deploy member list --json\n'],
+  ['status -f prod.ts', 'did you mean: etcd-deploy status --inventory prod.ts\n'],
+  ['-i prod.ts statsu', 'did you mean: etcd-deploy status\n'],
+  ['version 3.6.18', 'did you mean: etcd-deploy --version\n'],
+])('%s is a usage error that names the right form', async (line, advice) => {
+  expect(await main(line.split(' '))).toBe(2)
+  expect(printed).toEqual({ stdout: '', stderr: expect.stringContaining(advice) })
+})
+
+test.each<[string, object]>([
+  ['-i prod.ts endpoints', { inventory: 'prod.ts' }],
+  ['--json --inventory=up endpoints --for k3s', { inventory: 'up', json: true, for: 'k3s' }],
+  ['certs -i prod.ts issue app --out=--yes', { inventory: 'prod.ts', out: '--yes' }],
+  ['init --nodes a b c=10.0.0.3 --no-try', { nodes: 'a,b,c=10.0.0.3', try: false }],
+  ['init --nodes a, b dr.ts', { nodes: 'a,b', inventory: 'dr.ts' }],
+  ['logs --on=node1 node2 --since -1h', { on: 'node1,node2', since: '-1h' }],
+  ['exec --on node1 uptime', { on: 'node1' }],
+  ['-v exec -- grep -v -h --version', { verbose: true }],
+])('%s works', async (line, options) => {
+  expect(await main(line.split(' '))).toBe(0)
+  expect(started.mock.calls[0]).toContainEqual(expect.objectContaining(options))
+  expect(printed.stderr).toBe('')
+})
+
+test('a switch after the command of exec gets a warning', async () => {
+  expect(await main(['exec', 'dnf', 'upgrade', '-y'])).toBe(0)
+  expect(printed.stderr).toContain('-y counts for etcd-deploy')
+})
+
+test.each(['version', '--version', '-V'])('%s prints the version', async (word) => {
+  expect(await main([word])).toBe(0)
+  expect(printed.stdout).toBe(`${ownVersion()}\n`)
+})
+
+test.each(['restart -h', 'member remove node3 -h', '--help up', 'exec -h', 'up --dry-run --help'])(
+  '%s prints help',
+  async (line) => {
+    expect(await main(line.split(' '))).toBe(0)
+    expect(printed.stdout).toContain('Usage:')
+  },
+)
+
+test.each([
+  ['status --deep', 'status --deep -i FILE'],
+  ['certs export app --format p12 --password env:PW', 'certs export app --format p12 --password env:PW -i FILE'],
+  ['certs export app --format p12 --password hunter2', 'certs export app --format p12 --password SOURCE -i FILE'],
+  ['certs import-ca --p12 a.p12 --passphrase=hunter2', 'certs import-ca --p12 a.p12 --passphrase=SOURCE -i FILE'],
+])('without an inventory, %s advises the same command with -i', async (line, advised) => {
+  expect(await main(line.split(' '))).toBe(2)
+  expect(printed.stderr).toContain(`name it: etcd-deploy ${advised}\n`)
+})
