@@ -44,13 +44,15 @@ async function decrypted(block: string, passphrase: string): Promise<KeyObject |
   const key = attempt(() => createPrivateKey({ key: block, passphrase }))
   if (key !== undefined) return key
   const { default: forge } = await import('node-forge')
-  return attempt(() => {
+  const decrypt = (form: string): KeyObject => {
     const [message] = forge.pem.decode(block)
     if (message?.type !== 'ENCRYPTED PRIVATE KEY')
-      return createPrivateKey(forge.pki.privateKeyToPem(forge.pki.decryptRsaPrivateKey(block, passphrase)))
-    const info = forge.pki.decryptPrivateKeyInfo(forge.asn1.fromDer(message.body), passphrase)
+      return createPrivateKey(forge.pki.privateKeyToPem(forge.pki.decryptRsaPrivateKey(block, form)))
+    const info = forge.pki.decryptPrivateKeyInfo(forge.asn1.fromDer(message.body), form)
     return pkcs8(forge.asn1.toDer(info).getBytes())
-  })
+  }
+  // Some algorithms need the bytes of UTF-8, to which the library does not convert.
+  return attempt(() => decrypt(passphrase)) ?? attempt(() => decrypt(forge.util.encodeUtf8(passphrase)))
 }
 
 /** PrivateKeyInfo, in a string of bytes. */

@@ -24,16 +24,40 @@ export async function readPkcs12(
   const der = parse(forge, bytes, file)
   const secret = await passphrase()
   const typed = secret.reveal()
-  // PBES2 needs the passphrase in UTF-8, older algorithms in UTF-16. The library does not convert it, so both forms are
-  // tried.
-  for (const form of new Set([typed, forge.util.encodeUtf8(typed)])) {
+  const utf8 = forge.util.encodeUtf8(typed)
+  // PBES2 takes UTF-8, and the MAC and older algorithms take UTF-16. OpenSSL before 1.1 made its UTF-16 of the bytes of
+  // UTF-8, and node-forge gives PBES2 Latin-1.
+  const forms =
+    utf8 === typed
+      ? [[typed, typed]]
+      : [
+          [typed, utf8],
+          [utf8, utf8],
+          [typed, typed],
+        ]
+  for (const [older = '', pbes2 = ''] of forms) {
     try {
-      return contents(forge, forge.pkcs12.pkcs12FromAsn1(der, form))
+      return contents(
+        forge,
+        withPbes2Passphrase(forge, pbes2, () => forge.pkcs12.pkcs12FromAsn1(der, older)),
+      )
     } catch {
       // The final error has no cause, because nothing about a key may get into a log.
     }
   }
   throw wrongPassphrase(secret, `it does not open ${file}, or the encryption of the file is not supported`)
+}
+
+/** The library takes one passphrase for a whole file, whose parts may use different algorithms. */
+function withPbes2Passphrase<T>(forge: Forge, passphrase: string, read: () => T): T {
+  const { pbe } = forge.pki as unknown as { pbe: { getCipherForPBES2: (...args: unknown[]) => unknown } }
+  const original = pbe.getCipherForPBES2
+  pbe.getCipherForPBES2 = (oid, parameters) => original(oid, parameters, passphrase)
+  try {
+    return read()
+  } finally {
+    pbe.getCipherForPBES2 = original
+  }
 }
 
 function parse(forge: Forge, bytes: Uint8Array, file: string): asn1.Asn1 {

@@ -41,6 +41,16 @@ describe.each(kinds)('a PKCS#12 file of openssl, %s', (_, { folder, cert, key })
     expect(keys.map((each) => each.equals(createPrivateKey(readFileSync(key))))).toEqual([true])
   })
 
+  test.each([[[]], [['-legacy']], [['-certpbe', 'PBE-SHA1-3DES']], [['-nomac']]])(
+    'is read with a passphrase outside ASCII, and the options %j',
+    async (options) => {
+      const text = 'pässwörd €🔑'
+      const bytes = export12('-passout', `pass:${text}`, ...options)
+      const { keys } = await readPkcs12(bytes, { file, passphrase: async () => new Secret(text) })
+      expect(keys.map((each) => each.equals(createPrivateKey(readFileSync(key))))).toEqual([true])
+    },
+  )
+
   test('is refused with a wrong passphrase', async () => {
     const reading = readPkcs12(export12(), { file, passphrase: async () => new Secret('battery staple') })
     await expect(reading).rejects.toMatchObject({
