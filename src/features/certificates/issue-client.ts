@@ -14,6 +14,7 @@ import { handoutFiles } from '#pki/client-files.ts'
 import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import { refuseUnwritable } from '#pki/writable.ts'
 import { needStore, type LocalSession } from '#session/local-session.ts'
+import { ignoreKey } from './ignore-key.ts'
 
 /** Issues a client certificate, and writes it with its key and the CA into the directory. */
 export async function issueClient(
@@ -32,7 +33,7 @@ export async function issueClient(
   refuseUnwritable(directory, 'the certificate')
   const [leaf] = await store.issue([request])
   if (leaf === undefined) throw new Error('nothing was issued')
-  await writeClientFiles(store, leaf, directory)
+  await writeClientFiles(session, store, leaf, directory)
   const until = leaf.certificate.notAfter.toISOString().slice(0, 10)
   printNote(`${directory}: ca.crt, ${name}.crt and ${name}.key, ${leaf.certificate.subject}, valid until ${until}`)
   const user = leaf.certificate.name.cn ?? name
@@ -60,7 +61,13 @@ export async function confirmOverwrite(
   throw refusedError({ message: `nothing was written: etcd-deploy did not create ${files.join(', ')}` })
 }
 
-export async function writeClientFiles(store: PkiStore, leaf: StoredLeaf, directory: string): Promise<void> {
+export async function writeClientFiles(
+  { printNote }: Pick<LocalSession, 'printNote'>,
+  store: PkiStore,
+  leaf: StoredLeaf,
+  directory: string,
+): Promise<void> {
+  ignoreKey(join(directory, `${leaf.name}.key`), printNote)
   writeFiles(handoutFiles(store, leaf).map(({ name, ...file }) => ({ ...file, path: join(directory, name) })))
   noteExported(store, leaf.name)
 }

@@ -2,7 +2,7 @@ export interface Alert {
   name: string
   /** The problem, with the templates of Prometheus. */
   summary: string
-  /** What to do. */
+  /** What to do, as plain text. */
   next: string
   warning?: Condition
   critical?: Condition
@@ -25,10 +25,15 @@ export function rulesOf(cluster: string, alerts: readonly Alert[]): Rule[] {
       const condition = alert[severity]
       if (condition === undefined) return []
       const summary = `etcd ${cluster}: ${alert.summary}`
-      const annotations = { summary, description: `${summary}. ${alert.next}` }
+      const annotations = { summary, description: `${summary}. ${literal(alert.next)}` }
       return [{ alert: alert.name, expr: condition[0], for: condition[1], labels: { severity }, annotations }]
     }),
   )
+}
+
+/** Prometheus runs annotations as templates, and the path of an inventory may have braces. */
+function literal(text: string): string {
+  return text.replaceAll(/\{{2,}/g, '{{ "$&" }}')
 }
 
 export const member = '{{ $labels.member }}'

@@ -38,7 +38,7 @@ export async function writeCertificates(session: LocalSession, out: string, dir:
   if (leaf === undefined || isDue(leaf.certificate, new Date())) await issueClient(session, name, {}, out)
   else {
     await confirmOverwrite(session, store, out, name)
-    await writeClientFiles(store, leaf, out)
+    await writeClientFiles(session, store, leaf, out)
     printNote(`${out}: ca.crt, ${name}.crt and ${name}.key`)
   }
   printNote(

@@ -33,7 +33,9 @@ export function monitoring(options: MonitoringOptions): Promise<ExitCode> {
     const tls = targets.some(({ scheme }) => scheme === 'https')
       ? await writeCertificates(session, out, dir)
       : undefined
-    const scrape = { rule_files: [join(dir, names.rules)], scrape_configs: [scrapeJob(cluster, targets, tls)] }
+    // Prometheus reads rule_files as patterns.
+    const pattern = join(dir, names.rules).replaceAll(/[?[\\]/g, '\\$&')
+    const scrape = { rule_files: [pattern], scrape_configs: [scrapeJob(cluster, targets, tls)] }
     const rules = rulesOf(cluster.name, [...memberAlerts(cluster), ...statusAlerts(cluster)])
     const files = Object.entries({
       [names.scrape]: `# ${mark}\n${yamlText(scrape)}`,

@@ -12,6 +12,7 @@ import { makePkcs12 } from '#pki/encoding/make-pkcs12.ts'
 import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import { needStore, withLocalSession, type LocalSession } from '#session/local-session.ts'
 import type { CommonOptions } from '#session/options.ts'
+import { ignoreKey } from '../ignore-key.ts'
 import { confirmOverwrite, writeClientFiles } from '../issue-client.ts'
 import { secretOption } from './options.ts'
 
@@ -34,6 +35,8 @@ export function certsExport(name: string, options: ExportOptions): Promise<ExitC
       throw usageError(`there is no client certificate ${name}`, next)
     }
     if (store.isRevoked(leaf.serial)) session.printNote(`${name} is revoked: members reject it`)
+    if (options.password !== undefined && options.format !== 'p12')
+      session.printNote('--password has no effect without --format p12: the key is not encrypted')
     if (options.format === 'pem') await exportPem(session, store, leaf, options)
     else if (options.format === 'p12') await exportPkcs12(session, store, leaf, options)
     else await exportSecret(session, store, leaf, options)
@@ -45,7 +48,7 @@ export function certsExport(name: string, options: ExportOptions): Promise<ExitC
 async function exportPem(session: LocalSession, store: PkiStore, leaf: StoredLeaf, { out }: ExportOptions) {
   const directory = resolve(out ?? leaf.name)
   await confirmOverwrite(session, store, directory, leaf.name)
-  await writeClientFiles(store, leaf, directory)
+  await writeClientFiles(session, store, leaf, directory)
   session.printNote(`${directory}: ca.crt, ${leaf.name}.crt and ${leaf.name}.key`)
 }
 
@@ -71,6 +74,7 @@ async function replaceIfAllowed({ ask, printNote }: LocalSession, path: string, 
   if (existsSync(path) && !(await ask.confirm(`${path} already exists. Overwrite it?`, '--yes'))) {
     throw refusedError({ message: `nothing was written: ${path} already exists` })
   }
+  ignoreKey(path, printNote)
   writeFiles([{ path, content, mode: 0o600 }])
   printNote(`${path}: certificate, key and the CA to trust`)
 }

@@ -54,7 +54,10 @@ export function clientSettings(
         ([name, value]) => `export ${name}=${quoteIfNeeded(value)}`,
       )
       // As a comment, so that `eval` of this output sets no wrong password.
-      const asks = `# etcdctl asks for the password, unless you set it: export ETCDCTL_PASSWORD=${password}\n`
+      const why = username?.includes(':')
+        ? 'etcdctl splits this name at its colon, unless you set the password'
+        : 'etcdctl asks for the password, unless you set it'
+      const asks = `# ${why}: export ETCDCTL_PASSWORD=${password}\n`
       return username === undefined ? exported : exported + asks
     }
     case 'kube-apiserver': {
@@ -82,7 +85,7 @@ export function clientSettings(
         },
       })
     case 'apisix': {
-      const tls = hasTls ? { cert: certFile, key: keyFile, verify: 'true', sni } : undefined
+      const tls = hasTls ? { cert: certFile, key: keyFile, verify: true, sni } : undefined
       return yaml({
         apisix: hasTls ? { ssl: { ssl_trusted_certificate: caFile } } : undefined,
         deployment: { etcd: { host: endpoints, prefix: '/apisix', user: username, password, tls } },
@@ -90,23 +93,23 @@ export function clientSettings(
     }
     case 'milvus': {
       // Milvus demands TLS 1.3 by default, which older releases of etcd lack and `tls-max-version` can turn off.
-      const tlsMinVersion = hasTls ? '1.2' : undefined
-      const ssl = { enabled: String(hasTls), tlsCert: certFile, tlsKey: keyFile, tlsCACert: caFile, tlsMinVersion }
-      const auth = username === undefined ? undefined : { enabled: 'true', userName: username, password }
+      const tlsMinVersion = hasTls ? 1.2 : undefined
+      const ssl = { enabled: hasTls, tlsCert: certFile, tlsKey: keyFile, tlsCACert: caFile, tlsMinVersion }
+      const auth = username === undefined ? undefined : { enabled: true, userName: username, password }
       return yaml({ etcd: { endpoints: hosts.join(','), rootPath: 'by-dev', ssl, auth } })
     }
   }
 }
 
 interface Mapping {
-  [key: string]: string | string[] | Mapping | undefined
+  [key: string]: string | number | boolean | string[] | Mapping | undefined
 }
 
 /** Leaves out keys without a value. */
 function yaml(mapping: Mapping, indent = ''): string {
   const entries = Object.entries(mapping).map(([key, value]) => {
     if (value === undefined) return ''
-    if (typeof value === 'string') return `${indent}${key}: ${scalar(value)}\n`
+    if (typeof value !== 'object') return `${indent}${key}: ${scalar(value)}\n`
     const below = Array.isArray(value)
       ? value.map((item) => `${indent}  - ${scalar(item)}\n`).join('')
       : yaml(value, `${indent}  `)
@@ -134,7 +137,11 @@ function flag([name, value]: Field): string {
   return `--${name}=${quoteIfNeeded(value)}`
 }
 
-/** Quotes a value for YAML, which accepts JSON strings. */
-function scalar(value: string): string {
-  return /^[\w./][\w./:@%+-]*$/.test(value) && !value.endsWith(':') ? value : JSON.stringify(value)
+/** Quotes text that any version of YAML could read as a number, a date, a boolean or null. YAML accepts JSON strings. */
+function scalar(value: string | number | boolean): string {
+  const isPlain =
+    typeof value === 'string' &&
+    /^([a-z/]|(\d+\.){3}\d)[\w./:@%+-]*$/i.test(value) &&
+    !/^(y|n|yes|no|on|off|true|false|null|e[+-]?\d+)$|:$/i.test(value)
+  return isPlain ? value : JSON.stringify(value)
 }

@@ -1,8 +1,10 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { parse } from 'yaml'
 
+import { main } from '#cli/main.ts'
 import { targetOf } from '#features/monitoring/scrape.ts'
 import { cluster } from '../../observe/samples.ts'
 import { madePki, site } from '../certificates/certs/run.ts'
@@ -40,7 +42,7 @@ test.each([
   ['mutual', ['ca.crt', 'prometheus.crt', 'prometheus.key']],
 ])('with TLS %s, Prometheus gets %j', async (mode, files) => {
   const { out, read } = await written({ mode })
-  expect(readdirSync(out).filter((name) => !name.startsWith('etcd-'))).toEqual(files)
+  expect(readdirSync(out).filter((name) => !/^(etcd-|\.)/.test(name))).toEqual(files)
   expect(read('etcd-scrape.yml').match(/\w+\.(crt|key)/g) ?? []).toEqual(files)
 })
 
@@ -70,4 +72,16 @@ test('a file in the place of the directory is an ordinary error', async () => {
     code: 1,
     stderr: expect.stringContaining('cannot write'),
   })
+})
+
+test('paths stay text in the templates and patterns of Prometheus', async () => {
+  const at = site({ mode: 'off' })
+  const [inventory, out] = [at.inventory.replace(/[^/.]+(?=\.\w+$)/, '{{ env }}'), join(at.folder, 'out')]
+  writeFileSync(inventory, readFileSync(at.inventory))
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  onTestFinished(() => stderr.mockRestore())
+  expect(await main(['monitoring', '-i', inventory, '--out', out, '--dir', '/etc/p[1]'])).toBe(0)
+  const read = (name: string): unknown => parse(readFileSync(join(out, name), 'utf8'))
+  expect(JSON.stringify(read('etcd-rules.yml'))).toContain('/{{ \\"{{\\" }} env }}.')
+  expect(read('etcd-scrape.yml')).toMatchObject({ rule_files: ['/etc/p\\[1]/etcd-rules.yml'] })
 })

@@ -33,6 +33,7 @@ describe('certs issue', () => {
     expect(await at.certs('issue', 'backup', '--out', out)).toMatchObject({ code: 0, stdout: '' })
     const files = readdirSync(out).toSorted()
     expect(files.map((file) => [file, statSync(join(out, file)).mode & 0o777])).toEqual([
+      ['.gitignore', 0o644],
       ['backup.crt', 0o644],
       ['backup.key', 0o600],
       ['ca.crt', 0o644],
@@ -76,7 +77,7 @@ describe('certs issue', () => {
     const second = read('job')
     expect(second).toMatchObject(asked)
     expect(second.serial).not.toBe(first.serial)
-    expect(readdirSync(out)).toHaveLength(3)
+    expect(readdirSync(out)).toHaveLength(4)
   })
 
   test('a renewal after a CA rotation keeps the subject and names', async () => {
@@ -176,7 +177,7 @@ describe('files that etcd-deploy did not create', () => {
   test('the directory may contain certificates of other clients', async () => {
     await at.certs('issue', 'one', '--out', out)
     expect((await at.certs('issue', 'two', '--out', out)).code).toBe(0)
-    expect(readdirSync(out).toSorted()).toEqual(['ca.crt', 'one.crt', 'one.key', 'two.crt', 'two.key'])
+    expect(readdirSync(out).toSorted()).toEqual(['.gitignore', 'ca.crt', 'one.crt', 'one.key', 'two.crt', 'two.key'])
   })
 })
 

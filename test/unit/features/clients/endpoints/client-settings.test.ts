@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 
 import { expect, test } from 'vitest'
+import { parse } from 'yaml'
 
 import { clientSettings } from '#features/clients/endpoints/client-settings.ts'
 
@@ -59,4 +60,28 @@ test('without TLS, the output has only endpoints', () => {
   expect(clientSettings('kube-apiserver', { endpoints: endpoints.slice(0, 1) }, '3.6.17')).toBe(
     '--etcd-servers=https://10.0.0.1:2379\n',
   )
+})
+
+test.each([
+  '0123',
+  'no',
+  'Off',
+  'y',
+  'null',
+  '1e3',
+  '0o17',
+  '0x1f',
+  '1_000',
+  '.inf',
+  '12:30',
+  '2026-03-01',
+  '1.2',
+  'a: b',
+])('the user %s stays text in all versions of YAML', (user) => {
+  const settings = (program: 'patroni' | 'milvus'): string =>
+    clientSettings(program, { ...access, user, password: 'PASSWORD' }, '3.6.17')
+  for (const version of ['1.1', '1.2'] as const) {
+    expect(parse(settings('patroni'), { version })).toMatchObject({ etcd3: { username: user } })
+    expect(parse(settings('milvus'), { version })).toMatchObject({ etcd: { auth: { enabled: true, userName: user } } })
+  }
 })
