@@ -1,31 +1,50 @@
+import { join } from 'node:path'
+
 import { defineConfig } from 'vitest/config'
 
-import { needingLinux } from './test/needs-linux.ts'
+import { mockingModules, needingLinux } from './test/select-files.ts'
 
-const alias = { 'etcd-deploy': new URL('./src/index.ts', import.meta.url).pathname }
-const setupFiles = 'test/with-features.ts'
+const resolve = { alias: { 'etcd-deploy': join(import.meta.dirname, 'src/index.ts') } }
+const withFeatures = 'test/with-features.ts'
+
+const withoutLab = {
+  setupFiles: [withFeatures, 'test/seed-properties.ts'],
+  // Long enough for a machine that has other work: what is slow there is no failure.
+  testTimeout: 120_000,
+  hookTimeout: 120_000,
+  expect: { poll: { timeout: 30_000 } },
+}
+const unit = {
+  ...withoutLab,
+  setupFiles: ['test/no-child-processes.ts', ...withoutLab.setupFiles, 'test/restore-shared-state.ts'],
+}
+const isolated = mockingModules()
 
 export default defineConfig({
   test: {
     globalSetup: 'test/temporary-folder.ts',
     projects: [
+      // Files share their modules, as loading them again for each file takes longer than all tests.
       {
-        resolve: { alias },
-        // Long enough for a machine that has other work: what is slow there is no failure.
+        resolve,
+        test: { ...unit, name: 'unit', include: ['test/unit/**/*.test.ts'], exclude: isolated, isolate: false },
+      },
+      { resolve, test: { ...unit, name: 'unit-isolated', include: isolated } },
+      {
+        resolve,
         test: {
-          name: 'unit',
-          setupFiles: [setupFiles, 'test/seed-properties.ts'],
-          include: ['test/unit/**/*.test.ts'],
+          ...withoutLab,
+          name: 'programs',
+          include: ['test/programs/**/*.test.ts'],
           exclude: process.platform === 'linux' ? [] : needingLinux(),
-          testTimeout: 30_000,
         },
       },
       {
-        resolve: { alias },
+        resolve,
         test: {
           name: 'integration',
           include: ['test/integration/**/*.test.ts'],
-          setupFiles,
+          setupFiles: withFeatures,
           fileParallelism: false,
           runner: 'test/failures/runner.ts',
           testTimeout: 180_000,

@@ -91,6 +91,12 @@ export function suggestFor(inventory: string | undefined): void {
   namedInventory = inventory
 }
 
+/** Returns to the state of a new process, for tests that share one. */
+export function resetSuggestions(): void {
+  namedInventory = undefined
+  built.clear()
+}
+
 /** Sets the inventory only for `work`, in a run that reads several clusters at once. */
 export function suggestingFor<T>(inventory: string, work: () => T): T {
   return ofOneCluster.run(inventory, work)

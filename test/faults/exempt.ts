@@ -8,7 +8,7 @@ export const exempt: Readonly<Record<string, string>> = {
   'snapshot test': 'it changes no member, and the next test removes what a killed one has left',
   'backup fetch': 'it changes no host, and its file appears whole or not at all',
   init: 'it works before there is a cluster, and writes one file',
-  'certs issue': 'it works in pki/ alone, whose writers are killed in test/unit/pki/crash.test.ts',
+  'certs issue': 'it works in pki/ alone, whose writers are killed in test/programs/pki/crash.test.ts',
   'certs request': 'it reads the hosts, and works in pki/ alone, as certs issue does',
   'certs accept': 'it works in pki/ alone, as certs issue does',
   'state fetch': 'it changes no host, and replaces pki/ with a rename',

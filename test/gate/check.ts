@@ -23,7 +23,7 @@ const ended = await Promise.all([
   scripts.length > 0 && check(`shellcheck of ${scripts.length} scripts`, () => shellcheck(scripts)),
   changed.length > 0 && check('format', tool('oxfmt', ['--check', '--no-error-on-unmatched-pattern', ...changed])),
   tests.length > 0 &&
-    check(`unit tests of ${tests.length} files`, tool('vitest', ['run', '--project', 'unit', ...tests])),
+    check(`tests of ${tests.length} files`, tool('vitest', ['run', '--project=unit*', '--project=programs', ...tests])),
 ])
 if (changed.length === 0) console.log('No file has changed: only the types were checked.')
 process.exitCode = ended.includes('failed') ? 1 : 0
@@ -38,10 +38,12 @@ async function changedFiles(): Promise<string[]> {
   return lists.flatMap((list) => list.split('\n')).filter((path) => path !== '')
 }
 
-/** Returns the test of a source file, which has the same path in test/unit. */
+/** Returns the tests of a source file, which have the same path in test/unit and test/programs. */
 function testsOf(path: string): string[] {
-  const test = path.replace(/^src\//, 'test/unit/').replace(/\.ts$/, '.test.ts')
-  return [path, test].filter((each) => /^test\/unit\/.*\.test\.ts$/.test(each) && existsSync(each))
+  const tests = ['test/unit/', 'test/programs/'].map((tier) =>
+    path.replace(/^src\//, tier).replace(/\.ts$/, '.test.ts'),
+  )
+  return [path, ...tests].filter((each) => /^test\/(unit|programs)\/.*\.test\.ts$/.test(each) && existsSync(each))
 }
 
 async function check(

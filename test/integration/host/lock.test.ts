@@ -1,5 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { beforeAll, describe, expect, it, type TestContext } from 'vitest'
@@ -24,7 +25,7 @@ async function otherController(
   fence: Fence,
   changeAfterSeconds: number,
 ): Promise<ChildProcess> {
-  const script = new URL('controller.ts', import.meta.url).pathname
+  const script = join(import.meta.dirname, 'controller.ts')
   const child = spawn(process.execPath, [script, 'node1', user, fence.dir, String(changeAfterSeconds)], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })

@@ -313,7 +313,7 @@ exec "$@"
 
     it('after etcd-deploy was killed, when the connection, the processes and the directory also end', async () => {
       const { target, log } = await loopbackSshd()
-      const script = new URL('openssh-controller.ts', import.meta.url).pathname
+      const script = join(import.meta.dirname, 'openssh-controller.ts')
       const controller = spawn(process.execPath, [script, JSON.stringify(target)], {
         stdio: ['ignore', 'pipe', 'inherit'],
       })

@@ -23,7 +23,7 @@ import { storeOf } from '../support/store.ts'
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 
 // Each release creates files, operations, snapshots and output, and the current program must accept them. The tests depend on each other.
-// test/unit/released compares the exports and the command lines.
+// test/programs/released compares the exports and the command lines.
 describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', (commit) => {
   const hasBackups = commit !== '44f7c1b'
   let old: ReleasedProgram

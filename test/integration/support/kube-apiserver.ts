@@ -1,16 +1,16 @@
-import { spawnSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { request } from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 
+import { isInstalled } from '../../installed.ts'
 import { cache } from '../../lab/folders.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
 
 /** A build with Go takes many minutes, so the program comes from conda-forge. */
-export const canGetApiserver = spawnSync('micromamba', ['--version']).status === 0
+export const canGetApiserver = isInstalled('micromamba')
 
 const version = '1.34.3'
 

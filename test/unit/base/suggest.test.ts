@@ -1,10 +1,8 @@
-import { execFileSync } from 'node:child_process'
 import { setImmediate } from 'node:timers/promises'
 
-import fc from 'fast-check'
 import { afterEach, expect, test } from 'vitest'
 
-import { storedSuggestion, suggest, suggestAsIs, suggestFor, suggestingFor, words } from '#base/suggest.ts'
+import { suggest, suggestAsIs, suggestFor, suggestingFor, words } from '#base/suggest.ts'
 import { finishCommand } from '#engine/operation.ts'
 import { abortLine } from '#preflight/unfinished.ts'
 import { jsonText } from '#ui/json.ts'
@@ -28,17 +26,6 @@ test('each of several clusters gets its own inventory', async () => {
     'etcd-deploy up -i a.ts',
     'etcd-deploy up -i b.ts',
   ])
-})
-
-test('a shell and the reader of records both get the arguments back', () => {
-  const word = fc.string({ unit: fc.constantFrom(...' \'"\\$`;*~#\naä'.split('')) })
-  const property = fc.property(fc.array(word), (args) => {
-    const line = suggest`exec -- ${args}`
-    const read = execFileSync('sh', ['-c', `printf '%s\\0' ${line}`], { encoding: 'utf8' })
-    expect(read.split('\0').slice(3, -1)).toEqual(args)
-    expect(storedSuggestion(line)).toEqual(['exec', '--', ...args])
-  })
-  fc.assert(property, { numRuns: 40 })
 })
 
 test('the command of a record gets the inventory of this run, not that of its writer', () => {

@@ -1,5 +1,3 @@
-import { execFileSync } from 'node:child_process'
-
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
@@ -40,13 +38,5 @@ describe('every other value is read back unchanged', () => {
         expect(envValues(envFileLine('A', text))).toEqual({ A: text })
       }),
     )
-  })
-
-  test('by a POSIX shell', () => {
-    const awkward = fc.string({ unit: fc.constantFrom(...'"\'\\$`# ;&|<>(){}[]*?~!=%ab'.split('')), maxLength: 20 })
-    const texts = fc.sample(fc.oneof(value, awkward), 300)
-    const lines = texts.map((text, index) => `${envFileLine(`V${index}`, text)}; printf '%s\\n' "$V${index}"`)
-    const read = execFileSync('sh', { input: lines.join('\n'), encoding: 'utf8' })
-    expect(read.split('\n').slice(0, -1)).toEqual(texts)
   })
 })

@@ -1,9 +1,4 @@
-import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
-
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 
 import { layoutOf } from '#deployed/layout.ts'
 import { unitText } from '#deployed/service/unit.ts'
@@ -111,55 +106,5 @@ describe('the unit', () => {
     const lines = linesOf(cluster({ service: { dropIn: ['MemoryHigh=2G'] } }))
     expect(lines.indexOf('MemoryHigh=2G')).toBeGreaterThan(lines.indexOf('Nice=-10'))
     expect(lines.indexOf('MemoryHigh=2G')).toBeLessThan(lines.indexOf('[Install]'))
-  })
-})
-
-const logFile = '/srv/wal/member/0000000000000000-0000000000000000.wal'
-
-/** Runs the commands of the unit like systemd, with paths in a temporary directory. */
-describe.skipIf(process.platform !== 'linux')('a member that was ready before', () => {
-  function scene() {
-    const root = mkdtempSync(join(tmpdir(), 'etcd-deploy-unit-'))
-    onTestFinished(() => rmSync(root, { recursive: true }))
-    const at = (path: string): string => join(root, path)
-    const command = (name: string): string[] => {
-      const line = linesOf(of).find((each) => each.startsWith(`${name}=`)) ?? ''
-      const [, script = ''] = /-c '(.*)'$/.exec(line) ?? []
-      return ['-c', script.replaceAll(/\/(srv|var\/lib)\//g, (path) => `${root}${path}`)]
-    }
-    const wasReady = at(layoutOf(of).wasReady)
-    mkdirSync(dirname(wasReady), { recursive: true })
-    for (const folder of ['/srv/data/member/snap', '/srv/wal/member']) mkdirSync(at(folder), { recursive: true })
-    writeFileSync(at(logFile), '')
-    return {
-      becomesReady: () => execFileSync('/bin/sh', command('ExecStartPost')),
-      starts: () => spawnSync('/bin/sh', command('ExecStartPre'), { encoding: 'utf8' }),
-      lose: (path: string) => rmSync(at(path), { recursive: true }),
-    }
-  }
-
-  test('starts with its data', () => {
-    const { becomesReady, starts } = scene()
-    becomesReady()
-    expect(starts()).toMatchObject({ status: 0, stderr: '' })
-  })
-
-  test.each(['/srv/data/member', '/srv/data', '/srv/wal/member', '/srv/wal', logFile])(
-    'does not start without %s',
-    (gone) => {
-      const { becomesReady, starts, lose } = scene()
-      becomesReady()
-      lose(gone)
-      const { status, stderr } = starts()
-      expect(status).toBe(1)
-      expect(stderr).toMatch(/refusing to start: .* its data is not in .*; is a file system not mounted\?/)
-    },
-  )
-
-  test('is the only one that needs data: a new member starts without any', () => {
-    const { starts, lose } = scene()
-    lose('/srv/data/member')
-    lose('/srv/wal/member')
-    expect(starts().status).toBe(0)
   })
 })

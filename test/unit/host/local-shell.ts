@@ -1,13 +1,14 @@
-import { spawn, spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
 
 import type { RunOptions } from '#host/host.ts'
 import type { Ending } from '#host/shell/process.ts'
 import type { Shell } from '#host/shell/shell.ts'
 import { rootShell } from '#host/shell/sudo/beside.ts'
+import { isInstalled } from '../../installed.ts'
 import type { RecordingSudo } from './recording-sudo.ts'
 
 /** The installed POSIX shells that hosts can have as /bin/sh. */
-export const interpreters = ['dash', 'bash'].filter((name) => spawnSync(name, ['-c', ':']).status === 0)
+export const interpreters = ['dash', 'bash'].filter((name) => isInstalled(name))
 
 export interface LocalLogin {
   interpreter?: string

@@ -1,15 +1,4 @@
-import { execFileSync } from 'node:child_process'
-import {
-  chmodSync,
-  mkdirSync,
-  readFileSync,
-  readdirSync,
-  renameSync,
-  statSync,
-  symlinkSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs'
+import { mkdirSync, readFileSync, readdirSync, renameSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { beforeEach, describe, expect, test } from 'vitest'
@@ -19,7 +8,7 @@ import type { Node } from '#inventory/model.ts'
 import { matchesKey, signedBy } from '#pki/certificate.ts'
 import { createPki, openPki } from '#pki/open.ts'
 import { cluster } from '../observe/samples.ts'
-import { openssl, temporaryFolder } from './openssl.ts'
+import { temporaryFolder } from './openssl.ts'
 import { leafRequest, notBefore } from './samples.ts'
 
 const tls = { key: 'ecdsa-p256', subject: {}, caYears: 10, leafDays: 365 } as const
@@ -45,17 +34,6 @@ describe('a new store', () => {
     expect((await reopen()).ca().subject).toBe('CN=etcd CA prod 1')
   })
 
-  test('is readable only by its owner and ignored by Git', async () => {
-    await create().then((store) => store.issue([{ ...leafRequest(), name: 'node1' }]))
-    for (const path of ['', ...readdirSync(dir, { recursive: true, encoding: 'utf8' })]) {
-      const seen = statSync(join(dir, path))
-      expect([path, seen.mode & 0o777]).toEqual([path, seen.isDirectory() ? 0o700 : 0o600])
-    }
-    const repository = join(dir, '..')
-    execFileSync('git', ['init', '-q'], { cwd: repository })
-    expect(execFileSync('git', ['status', '--porcelain'], { cwd: repository, encoding: 'utf8' })).toBe('')
-  })
-
   test('is never replaced by a second CA', async () => {
     const first = await create()
     await expect(create()).rejects.toMatchObject({ exitCode: exitCode.refused })
@@ -66,15 +44,6 @@ describe('a new store', () => {
     const made = await Promise.allSettled([create(), create()])
     expect(made.map((one) => one.status).toSorted()).toEqual(['fulfilled', 'rejected'])
     await (await reopen()).issue([{ ...leafRequest(), name: 'node1' }])
-  })
-
-  test('contains an empty CRL of its CA, which stays the same', async () => {
-    const store = await create()
-    const again = await reopen()
-    expect(again.crl()).toEqual(store.crl())
-    const ca = join(dir, 'prod/1/ca.crt')
-    const text = openssl('crl', '-inform', 'der', '-in', join(dir, 'prod/1/crl.der'), '-noout', '-text', '-CAfile', ca)
-    expect(text).toContain('No Revoked Certificates')
   })
 })
 
@@ -188,19 +157,6 @@ describe('an unsafe directory is refused', () => {
     return { message, next }
   }
 
-  test.each([
-    ['the directory is', ''],
-    ['a key is', 'prod/1/ca.key'],
-  ])('if %s open to other users', async (_, path) => {
-    await create()
-    chmodSync(join(dir, path), path ? 0o640 : 0o755)
-    const { message, next } = await refusal()
-    expect(message).toContain(`${join(dir, path)} is open to other users (mode ${path ? '0640' : '0755'})`)
-    expect(next).toEqual([`chmod -R go-rwx ${dir}`])
-    execFileSync('sh', ['-c', next[0] ?? ''])
-    expect(await openPki(dir, 'prod')).toBeDefined()
-  })
-
   test('if it is a symbolic link, also when a store is created', async () => {
     await create()
     renameSync(dir, `${dir}-real`)
@@ -220,14 +176,6 @@ describe('an unsafe directory is refused', () => {
   test('if it is a file', async () => {
     writeFileSync(dir, '')
     expect((await refusal()).message).toContain('is not a directory')
-  })
-
-  test.runIf(process.getuid?.() === 0)('if it belongs to another user', async () => {
-    await create()
-    execFileSync('chown', ['-R', '12345', dir])
-    const { message, next } = await refusal()
-    expect(message).toContain('belongs to user ID 12345, but etcd-deploy runs as 0')
-    expect(next).toEqual([`sudo chown -R 0 ${dir}`])
   })
 })
 

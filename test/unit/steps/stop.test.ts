@@ -1,7 +1,4 @@
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
-
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 
 import type { OperationRecord } from '#engine/operation.ts'
 import { allWaves } from '#engine/plan.ts'
@@ -14,7 +11,6 @@ import stop from '../../../playbooks/stop.ts'
 import { desiredState } from '../desired/samples.ts'
 import { errorsOf, refusalOf } from '../errors-of.ts'
 import { away, cluster, etcd, host, stopped, unit } from '../observe/samples.ts'
-import { putPrograms, runHere, temporaryFolder } from './local-script.ts'
 
 const of = cluster()
 const formed = { kind: 'formed', token: 't', clusterId: 'cc' } as const
@@ -175,25 +171,3 @@ describe('start', () => {
     expect(advice(new Set(['node2']))).toBe('repair the hosts that cannot be reached')
   })
 })
-
-test.skipIf(process.platform !== 'linux')(
-  'a leader transfers its leadership before systemd stops it, and stays enabled',
-  async () => {
-    const folder = await temporaryFolder(onTestFinished)
-    const bin = join(folder, 'bin')
-    await mkdir(bin)
-    await writeFile(join(folder, 'calls'), '')
-    const note = (name: string): string => `echo "${name} $*" >>${folder}/calls`
-    await putPrograms(bin, {
-      systemctl: `${note('systemctl')}\n[ "$1" != show ] || echo ActiveState=active`,
-      etcdctl: note('etcdctl'),
-    })
-    const [change] = waves(false, observed({ node2: stopped(of, 'node2') })).flatMap((wave) => wave)
-    const [, unitName = '', , ...access] = change?.script.args ?? []
-    const script = { text: change?.script.text ?? '', args: ['b2', unitName, join(bin, 'etcdctl'), ...access] }
-    expect(await runHere(script, bin)).toMatchObject({ code: 0 })
-    const calls = (await readFile(join(folder, 'calls'), 'utf8')).split('\n').filter((call) => !/ show /.test(call))
-    expect(calls.slice(0, 2)).toEqual(['etcdctl move-leader b2', 'systemctl stop etcd.service'])
-    expect(calls.join()).not.toMatch(/disable/)
-  },
-)

@@ -1,15 +1,12 @@
-import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { symlinkSync, truncateSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 
 import fc from 'fast-check'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 
 import type { KeyEvent } from '#etcd/kv/model.ts'
 import { changeRecords } from '#etcd/snapshot/changes.ts'
-import { journalInFiles, openJournals, restorableSpans, timeOfEnd } from '#features/journal/api.ts'
+import { openJournals, restorableSpans, timeOfEnd } from '#features/journal/api.ts'
 import { leaseIn, limits, markIn, revisionsIn, startIn } from '#features/journal/read/contents.ts'
 import { parseListing } from '#features/journal/read/on-hosts.ts'
 import { BrokenSegment, segmentOf } from '#features/journal/read/segment.ts'
@@ -17,7 +14,6 @@ import type { RunOptions, Script } from '#host/host.ts'
 import { backupAt } from '../features/backups/samples.ts'
 import { cluster as sampleCluster } from '../observe/samples.ts'
 import { connectedTo, sampleSession } from '../session/sample-session.ts'
-import { temporaryFolder } from '../steps/local-script.ts'
 
 const sum = '0123456789abcdef'
 const name = `a-1-9-100-200-${sum}-node1.journal.gz`
@@ -106,21 +102,6 @@ test.each([
 ])('the line %s is ignored', (note) =>
   expect([markIn(note), leaseIn(note), startIn(note)]).toEqual([undefined, undefined, undefined]),
 )
-
-test('a copy that is a pipe, a device or too large is named, and not read', async () => {
-  const folder = await temporaryFolder(onTestFinished)
-  const [pipe = '', device = '', large = ''] = ['pipe', 'device', 'large'].map((node) =>
-    join(folder, `test-a-open-a-${node}.journal.gz`),
-  )
-  execFileSync('mkfifo', [pipe])
-  symlinkSync('/dev/zero', device)
-  writeFileSync(large, '')
-  truncateSync(large, 2 ** 31)
-  const causes: string[] = []
-  const journal = await journalInFiles([pipe, device, large], 'a', (_, cause) => causes.push(cause))
-  expect(causes).toEqual(['it is no regular file', 'it is no regular file', 'it is too large'])
-  expect(journal.segments).toEqual([])
-})
 
 test('a host cannot avoid the checksum with another name', async () => {
   const bytes = packed(line(put))

@@ -1,6 +1,4 @@
-import { execFileSync, spawnSync } from 'node:child_process'
-
-import { afterEach, describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 
 import { durationS } from '#base/duration.ts'
 import type { DeployErrors } from '#base/errors.ts'
@@ -56,12 +54,6 @@ describe('the texts of a schedule', () => {
     )
   })
 
-  test('neither cron nor its shell expand anything', () => {
-    const [, command = ''] = cronLine(job, 86_400).split(' * * *  ')
-    expect(command).not.toMatch(/(?<!\\)%/)
-    expect(execFileSync('sh', ['-c', command.replaceAll('\\%', '%')]).toString()).toBe(`[${inventory}][--every][1d]`)
-  })
-
   test('a command that cron would cut is refused', () => {
     const withPath = (PATH: string): string => cronLine({ ...job, environment: { PATH } }, 86_400)
     expect(withPath('/bin:'.repeat(160))).toContain('--every 1d')
@@ -88,26 +80,6 @@ describe('the texts of a schedule', () => {
     const text = serviceText(job, everyS, '/etc/x.env')
     expect(text).toContain(`Type=simple\nRuntimeMaxSec=${limitS}s\n`)
     expect(text.includes('Restart=on-failure\n')).toBe(isRetried)
-  })
-
-  // In Helsinki, the hour from 03:00 is missing in spring, and repeated in autumn.
-  describe.skipIf(spawnSync('systemd-analyze', ['calendar', '--iterations=2', 'daily']).status !== 0)('systemd', () => {
-    afterEach(() => vi.unstubAllEnvs())
-
-    test.each([
-      [900, '2027-10-30 23:00'],
-      [3600, '2027-10-30 23:00'],
-      [21_600, '2027-10-30 12:00'],
-      [86_400, '2027-03-26 12:00'],
-    ])('keeps an interval of %s s when the clocks change after %s', (everyS, start) => {
-      vi.stubEnv('TZ', 'Europe/Helsinki')
-      const calendar = /^OnCalendar=(.*)$/m.exec(timerText(job, everyS))?.[1] ?? ''
-      const args = ['calendar', '--iterations=12', `--base-time=${start} UTC`, calendar]
-      const output = execFileSync('systemd-analyze', args, { encoding: 'utf8' })
-      const times = [...output.matchAll(/in UTC\): \w+ (.*)/g)].map(([, time = '']) => Date.parse(time) / 1000)
-      expect(new Set(times.slice(1).map((time, index) => time - (times[index] ?? 0)))).toEqual(new Set([everyS]))
-      if (everyS === 86_400) expect(output).toMatch(/Next elapse: \w+ \S+ 0[23]:/)
-    })
   })
 })
 

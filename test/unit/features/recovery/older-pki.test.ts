@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process'
+import { cp } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { expect, test } from 'vitest'
@@ -43,7 +43,7 @@ test('a recovery keeps a revocation that a CA has signed which the copy lacks', 
 
 async function copyOf({ folder }: PkiStore): Promise<PkiStore> {
   const copy = temporaryFolder()
-  execFileSync('cp', ['-a', folder, copy])
+  await cp(folder, join(copy, of.name), { recursive: true, verbatimSymlinks: true })
   return (await openPki(copy, of.name))!
 }
 

@@ -1,5 +1,5 @@
-import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cp } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { describe, expect, test } from 'vitest'
@@ -59,16 +59,19 @@ describe('fetching', () => {
 
   test('takes over a copy of pki/ from before the state was shared, whether it is older or newer', async () => {
     const { ana, disks } = await twoControllers()
-    const copy = (): Controller => {
+    const copy = async (): Promise<Controller> => {
       const other = new Controller(disks)
       mkdirSync(other.cluster.pki.dir, 0o700)
-      execFileSync('cp', ['-a', join(ana.cluster.pki.dir, 'prod'), other.cluster.pki.dir])
+      await cp(join(ana.cluster.pki.dir, 'prod'), join(other.cluster.pki.dir, 'prod'), {
+        recursive: true,
+        verbatimSymlinks: true,
+      })
       return other
     }
-    const [older, diverged] = [copy(), copy()]
+    const [older, diverged] = [await copy(), await copy()]
     await diverged.issue('other')
     await ana.change(() => ana.issue('app'))
-    const newer = copy()
+    const newer = await copy()
     await newer.issue('more')
     for (const each of [older, newer]) await each.fetch()
     expect([older, newer].map((each) => each.connect().hasUnstored())).toEqual([false, true])

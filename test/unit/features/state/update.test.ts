@@ -3,12 +3,10 @@ import { dirname, join } from 'node:path'
 
 import { expect, test } from 'vitest'
 
-import { caIn } from '#features/state/inventory.ts'
 import { placeCa } from '#features/state/standing/signer.ts'
 import { offerUpdate } from '#features/state/standing/update.ts'
 import { standingOf } from '#features/state/standing/working-cluster.ts'
 import { sourceText } from '#inventory/source/print.ts'
-import { companyCa, type CompanyCa } from '../../pki/signer/company-ca.ts'
 import { inventory, value } from './controllers.ts'
 import { dialog, json, team, type Sources } from './team.ts'
 
@@ -49,21 +47,6 @@ test('a file that computes the value is replaced with the applied one, and keeps
   })
   const { files } = await updated([computed(16, 'ana'), computed(17, 'ana')], computed(16, 'ben'))
   expect(files).toEqual(computed(17, 'ben'))
-})
-
-test('a new CA under the old name travels without its key, and the program only with the update', async () => {
-  const [first, second] = [companyCa('First'), companyCa('Second')]
-  const signed = ({ issuing, key }: CompanyCa, program: string): Sources => ({
-    ...json({ ...value, tls: { signer: { ca: 'ca.pem', signWith: [program] } } }),
-    'ca.pem': readFileSync(issuing, 'utf8') + readFileSync(key, 'utf8'),
-  })
-  const { before, files } = await updated([signed(first, 'one'), signed(second, 'two')], signed(first, 'mine'))
-  const { signWith, unusable, ca = '' } = before.pki.signer ?? {}
-  expect([signWith, unusable?.code, caIn(ca)]).toEqual([undefined, 'signer-outdated', caIn(second.issuing)])
-  expect(files).toEqual({
-    'inventory.json': expect.stringContaining('"two"'),
-    'ca.pem': readFileSync(second.issuing, 'utf8'),
-  })
 })
 
 test.each(['/etc/ca.pem', '../ca.pem', '~/ca.pem', '.git/ca.pem', 'sign.sh'])('the CA is not written to %s', (ca) => {

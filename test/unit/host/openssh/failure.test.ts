@@ -1,11 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 
 import { Secret } from '#base/secret.ts'
-import { connect } from '#host/connect.ts'
 import { loginFailure } from '#host/openssh/failure.ts'
 import { questions } from '#host/openssh/questions.ts'
 import { deadline } from '#host/shell/deadline.ts'
-import { silentHost } from '../ssh-server.ts'
 import { sshTarget } from '../target.ts'
 
 const target = sshTarget({ host: '10.0.0.1', port: 2222, knownHosts: ['/k/known_hosts'], key: ['/k/id'] })
@@ -124,16 +122,5 @@ Are you sure you want to continue connecting (yes/no/[fingerprint])? `
       ),
       next: expect.arrayContaining([expect.stringContaining('ssh-add')]),
     })
-  })
-})
-
-it('reports that OpenSSH is not installed', async () => {
-  const { target: listening } = await silentHost()
-  vi.stubEnv('PATH', '/nowhere')
-  onTestFinished(() => void vi.unstubAllEnvs())
-  const options = { signal: new AbortController().signal, timeoutMs: 10_000, revealSecret: async () => new Secret('') }
-  expect(await connect({ ...listening, transport: 'openssh' }, 'node1', options)).toMatchObject({
-    kind: 'unreachable',
-    error: { host: 'node1', message: expect.stringContaining('not installed'), exitCode: 2 },
   })
 })

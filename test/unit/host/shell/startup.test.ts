@@ -3,10 +3,7 @@ import { PassThrough, Readable } from 'node:stream'
 
 import { expect, it, onTestFinished, vi } from 'vitest'
 
-import { runBlocks } from '#host/shell/run.ts'
 import { startup } from '#host/shell/startup.ts'
-import { localShell, runOptions } from '../local-shell.ts'
-import { recordingSudo } from '../recording-sudo.ts'
 
 const attempt = { host: 'node1', target: 'deploy@10.0.0.1:22', what: 'read the host' }
 
@@ -66,11 +63,4 @@ it.each([
   vi.advanceTimersByTime(4000)
   stdout.emit('data', Buffer.from('ready-a1\n'))
   expect(heard.delay('node1', stderr)?.message).toMatch(message)
-})
-
-it('a startup file that reads the input is named', async () => {
-  const shell = localShell({ profile: 'read -r answer', sudo: recordingSudo('sh') })
-  await expect(runBlocks(shell, [{ text: 'true' }], runOptions({ timeoutMs: 1500 }))).rejects.toMatchObject({
-    message: expect.stringContaining('could not run our script'),
-  })
 })

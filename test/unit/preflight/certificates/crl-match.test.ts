@@ -1,5 +1,5 @@
-import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
+import { cp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
@@ -23,7 +23,7 @@ let foreign: PkiStore
 beforeAll(async () => {
   store = await createPki(join(folder, 'pki'), of.name, of.tls, notBefore)
   foreign = await createPki(join(folder, 'foreign'), of.name, of.tls, notBefore)
-  execFileSync('cp', ['-a', join(folder, 'pki'), join(folder, 'older')])
+  await cp(join(folder, 'pki'), join(folder, 'older'), { recursive: true, verbatimSymlinks: true })
   for (const each of [store, foreign]) await each.revoke([revocation], { thisUpdate: notBefore, nextUpdate: notBefore })
   const opened = await openPki(join(folder, 'older'), of.name)
   if (opened === undefined) throw new Error('the copy is not there')

@@ -1,0 +1,47 @@
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { expect, test } from 'vitest'
+
+import { madePki, site } from '../../../../unit/features/certificates/certs/run.ts'
+
+async function repository() {
+  const at = site()
+  await madePki(at)
+  const git = (...args: string[]): string => execFileSync('git', ['-C', at.folder, ...args], { encoding: 'utf8' })
+  git('init', '--quiet')
+  return { ...at, git, path: (name: string) => join(at.folder, name) }
+}
+
+test('git add takes certificates and rules, but no private key', async () => {
+  const { certs, run, git, path } = await repository()
+  await certs('issue', 'app', '--out', path('app'))
+  await certs('issue', 'job', '--out', path('app'))
+  await certs('export', 'app', '--format', 'secret', '--out', path('k8s/app[1].yaml'))
+  await run('monitoring', '--out', path('monitoring'))
+  // The directory of an earlier release.
+  mkdirSync(path('old'))
+  writeFileSync(path('old/ca.crt'), readFileSync(path('app/ca.crt')))
+  await certs('export', 'app', '--format', 'pem', '--out', path('old'))
+  git('add', '.')
+  const added = git('ls-files').split('\n')
+  expect(added).toEqual(expect.arrayContaining(['app/job.crt', 'old/app.crt', 'monitoring/etcd-rules.yml']))
+  expect(added.filter((file) => /\.(key|yaml)$/.test(file))).toEqual([])
+})
+
+test("the user's own directory and .gitignore stay as they are, with a warning", async () => {
+  const { certs, path, folder } = await repository()
+  writeFileSync(path('.gitignore'), 'node_modules\n')
+  expect((await certs('issue', 'app', '--out', folder)).stderr).toContain('make sure that .gitignore covers it')
+  expect(readFileSync(path('.gitignore'), 'utf8')).toBe('node_modules\n')
+  writeFileSync(path('.gitignore'), '*.key\n')
+  expect((await certs('issue', 'app', '--out', folder)).stderr).not.toContain('.gitignore')
+})
+
+test('a password that encrypts nothing gets a warning', async () => {
+  const { certs, path } = await repository()
+  await certs('issue', 'app', '--out', path('app'))
+  const { stderr } = await certs('export', 'app', '--format', 'pem', '--out', path('app'), '--password', 'env:PW')
+  expect(stderr).toContain('the key is not encrypted')
+})

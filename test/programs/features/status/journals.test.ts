@@ -1,0 +1,26 @@
+import { expect, onTestFinished, test } from 'vitest'
+
+import { readJournals } from '#features/status/read.ts'
+import type { Host, Script } from '#host/host.ts'
+import { cluster, stopped } from '../../../unit/observe/samples.ts'
+import { putPrograms, runHere, temporaryFolder } from '../../../unit/steps/local-script.ts'
+
+test('reads the newest lines of a long journal', async () => {
+  const folder = await temporaryFolder(onTestFinished)
+  // With --since, journalctl begins with the oldest lines, also if -n limits their number.
+  const journalctl =
+    'for word; do if [ "$limit" = next ]; then limit=$word; fi; if [ "$word" = -n ]; then limit=next; fi; done; seq 900 | head -n "${limit:-900}"'
+  await putPrograms(folder, { journalctl: `limit=; ${journalctl}`, systemctl: ':' })
+  const of = cluster()
+  const run = async ([script]: readonly Script[]) => ({
+    blocks: [await runHere(script as Script, folder)],
+    stderr: '',
+    durationMs: 1,
+  })
+  const connections = new Map([['node1', { kind: 'connected' as const, host: { run } as unknown as Host }]])
+  const observed = {
+    hosts: new Map([['node1', { ...stopped(of, 'node1'), unit: { ...stopped(of, 'node1').unit, loaded: true } }]]),
+  }
+  const journals = await readJournals({ cluster: of, connections, signal: new AbortController().signal }, observed)
+  expect(journals.get('node1')).toMatch(/\n900\n$/)
+})
