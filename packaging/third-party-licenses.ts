@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import type { OutputBundle, Plugin } from 'rolldown'
@@ -29,7 +29,10 @@ export function packageDirectory(module: string): string | undefined {
 
 function licenseText(directory: string): string {
   const { name, version } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Record<string, string>
-  const files = readdirSync(directory).filter((file) => /^(licen[cs]e|notice|copying|copyright)/i.test(file))
+  // amaro keeps the licence of SWC, whose code it contains, in dist/.
+  const files = globSync(['*', 'dist/*'], { cwd: directory }).filter((file) =>
+    /^(dist\/)?(licen[cs]e|notice|copying|copyright)/i.test(file),
+  )
   if (files.length === 0) throw new Error(`${directory} has no licence file, so it must not be bundled`)
   const texts = files.toSorted().map((file) => readFileSync(join(directory, file), 'utf8').trim())
   return `${name} ${version}\n\n${texts.join('\n\n')}\n`

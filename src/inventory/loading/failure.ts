@@ -35,6 +35,8 @@ function where(error: unknown): string | undefined {
 
 /** For JavaScript, the syntax error of an import has no line number, but `node --check` prints it. */
 async function syntaxErrorPlace(file: string): Promise<string | undefined> {
+  // In TypeScript, `node --check` would report the first type as the error.
+  if (file.endsWith('ts')) return undefined
   const checked = promisify(execFile)(process.execPath, ['--check', file], { timeout: 10_000 })
   return checked.then(
     () => undefined,
@@ -52,6 +54,6 @@ async function importPlace(importer: string, word: string | undefined): Promise<
 
 function placeIn(stack: string): string | undefined {
   const at =
-    /^(?:file:\/\/)?(\/\S*?:\d+)$/m.exec(stack)?.[0] ?? /(file:\/\/\/[^\s)]*?:\d+)(?::\d+)?\)?$/m.exec(stack)?.[1]
+    /^(?:file:\/\/)?(\/.*?:\d+)$/m.exec(stack)?.[0] ?? /(file:\/\/\/[^\s)]*?:\d+)(?::\d+)?\)?$/m.exec(stack)?.[1]
   return at?.startsWith('file:') === true ? fileURLToPath(at) : at
 }

@@ -10,7 +10,7 @@ export async function loadModule(
   path: string,
   what: 'inventory' | 'playbook',
 ): Promise<{ module: Record<string, unknown>; file: string }> {
-  resolveOwnPackage()
+  await (hooksRegistered ??= registerOwnHooks())
   const file = await realpath(path)
   try {
     return { module: (await import(pathToFileURL(file).href)) as Record<string, unknown>, file }
@@ -27,7 +27,24 @@ export function importsOf(file: string): string[] {
 }
 
 const imports = new Map<string | undefined, string[]>()
-let registered = false
+let hooksRegistered: Promise<void> | undefined
+
+async function registerOwnHooks(): Promise<void> {
+  resolveOwnPackage()
+  if (process.features.typescript === false) await stripTypesForNode()
+}
+
+/** Debian and Ubuntu build Node without type stripping. The library is large, so only such a Node loads it. */
+async function stripTypesForNode(): Promise<void> {
+  const { readWithoutTypes } = await import('./strip-types.ts')
+  registerHooks({
+    load(url, context, nextLoad) {
+      const ending = /^file:[^?#]*\.([mc]?ts)([?#]|$)/.exec(url)?.[1]
+      if (ending === undefined) return nextLoad(url, context)
+      return { format: ending === 'cts' ? 'commonjs' : 'module', source: readWithoutTypes(url), shortCircuit: true }
+    },
+  })
+}
 
 /**
  * Lets inventories and playbooks import 'etcd-deploy' from any directory, also if the package is installed globally.
@@ -37,8 +54,6 @@ let registered = false
  * Decodes files that were saved as UTF-16, which Node cannot read.
  */
 function resolveOwnPackage(): void {
-  if (registered) return
-  registered = true
   // The path is the same in the bundle: its chunks are one directory below index.js.
   const own = new URL(import.meta.url.endsWith('.ts') ? '../../index.ts' : '../index.js', import.meta.url).href
   registerHooks({
