@@ -2,6 +2,7 @@ import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
 
 import { DeployError, HostSilent, type Headline } from '#base/errors.ts'
+import { localNetworkHints } from '#base/local-network.ts'
 import type { SshTarget } from '#inventory/model.ts'
 import { throughCommand } from './proxy-command.ts'
 
@@ -42,6 +43,7 @@ export function unreachable(name: string, host: string, port: number, cause: unk
   return new (silences.has(code) ? HostSilent : DeployError)({
     code: 'ssh-unreachable',
     ...wording,
+    next: [...localNetworkHints(code), wording.next],
     host: name,
     tried: `TCP connection to ${host}, port ${port}`,
     answered: output ?? code,
