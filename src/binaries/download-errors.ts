@@ -1,39 +1,60 @@
 import type { Dispatcher } from 'undici'
 
 import { DeployError, type Headline } from '#base/errors.ts'
+import { localNetworkHints } from '#base/local-network.ts'
+import type { Proxy } from './proxy.ts'
 
-export function badAnswer(url: string, answer: Dispatcher.ResponseData, detail: string): DeployError {
+/** A download, with the proxy of its last request: a redirect can lead to a host that needs another one. */
+export interface Attempt {
+  url: string
+  proxy?: Proxy | undefined
+}
+
+export function badAnswer(attempt: Attempt, answer: Dispatcher.ResponseData, detail: string): DeployError {
+  const { url } = attempt
   const status = answer.statusCode
   const type = answer.headers['content-type']
   const { code = 'download-failed', message } = meaning(status)
   return new DeployError({
     code,
     message: `${fileOf(url)} could not be downloaded: ${message}`,
-    tried: `GET ${shownUrl(url)}`,
+    tried: triedText(attempt),
     answered: [`status ${status}${typeof type === 'string' ? `, ${type}` : ''}`, detail.slice(0, 300)].join('\n'),
     next: [...(fileOf(url) === 'SHA256SUMS' && isAbsent(status) ? [sumInInventory] : []), ...nextAfter(status)],
   })
 }
 
 /** Describes a download that failed or was incomplete, for example due to DNS, the connection or a certificate. */
-export function noAnswer(url: string, cause: unknown): DeployError {
+export function noAnswer(attempt: Attempt, cause: unknown): DeployError {
+  const { url, proxy } = attempt
   const error = rootOf(cause)
+  const answered = typeof error === 'string' ? error : [error.code, error.message].filter(Boolean).join(': ')
+  const facts = { tried: triedText(attempt), answered, cause }
+  // undici reports this status of a proxy only in the text of an error.
+  if (proxy !== undefined && answered.includes('(407)'))
+    return new DeployError({
+      ...facts,
+      code: 'proxy-login-needed',
+      message: `${fileOf(url)} could not be downloaded: the proxy requires a login`,
+      next: `Add or correct the login: ${proxy.variable}=${proxy.url.protocol}//user:password@${proxy.url.host}`,
+    })
   return new DeployError({
+    ...facts,
     code: isAboutCertificates(error) ? 'download-untrusted' : 'download-failed',
     message: `${fileOf(url)} could not be downloaded`,
-    tried: `GET ${shownUrl(url)}${proxyOf(url)}`,
-    answered: typeof error === 'string' ? error : [error.code, error.message].filter(Boolean).join(': '),
     next: [
+      ...localNetworkHints(typeof error === 'string' ? undefined : error.code),
       ...(isAboutCertificates(error)
         ? [
             'If a proxy intercepts TLS: add its CA to this machine’s trust store, or set NODE_EXTRA_CA_CERTS=/path/to/its-ca.pem.',
           ]
         : []),
       'Run the command again: nothing of this download was kept.',
-      'Behind a proxy: set HTTPS_PROXY, and NO_PROXY for internal hosts.',
+      proxy === undefined
+        ? 'Behind a proxy: set HTTPS_PROXY, and NO_PROXY for internal hosts.'
+        : `Check the proxy in ${proxy.variable}. For a direct connection, add the host to no_proxy.`,
       withoutInternet,
     ],
-    cause,
   })
 }
 
@@ -96,13 +117,9 @@ function isAboutCertificates(error: Coded | string): boolean {
   return /^(CERT_|DEPTH_ZERO|SELF_SIGNED|UNABLE_TO_|ERR_TLS)/.test(error.code ?? '')
 }
 
-function proxyOf(url: string): string {
-  const { HTTPS_PROXY, https_proxy, HTTP_PROXY, http_proxy } = process.env
-  const isHttps = url.startsWith('https:')
-  const proxy = isHttps ? (https_proxy ?? HTTPS_PROXY ?? http_proxy ?? HTTP_PROXY) : (http_proxy ?? HTTP_PROXY)
-  return proxy === undefined || proxy === '' || !URL.canParse(proxy)
-    ? ''
-    : ` (the environment names the proxy ${shownUrl(proxy)})`
+function triedText({ url, proxy }: Attempt): string {
+  const through = proxy && ` through the proxy ${proxy.url.protocol}//${proxy.url.host} (${proxy.variable})`
+  return `GET ${shownUrl(url)}${through ?? ''}`
 }
 
 function fileOf(url: string): string {

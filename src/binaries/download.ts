@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto'
 import { open } from 'node:fs/promises'
-import { createSecureContext, getCACertificates } from 'node:tls'
 
 import type { Dispatcher } from 'undici'
 
 import { DeployError } from '#base/errors.ts'
-import { badAnswer, noAnswer, shownUrl } from './download-errors.ts'
+import { openDispatchers } from './dispatchers.ts'
+import { badAnswer, noAnswer, shownUrl, type Attempt } from './download-errors.ts'
+import { proxyFor } from './proxy.ts'
 
 /** Downloads small texts and large files, through the proxy in the environment variables. */
 export interface Web {
@@ -26,64 +27,65 @@ const maxRedirects = 5
 
 /** `stallMs` is the longest time without new data from the server. */
 export async function openWeb(signal: AbortSignal, stallMs = 30_000): Promise<Web> {
-  const { EnvHttpProxyAgent, request } = await import('undici')
-  const trusted = { secureContext: createSecureContext({ ca: trustedCas() }) }
-  const dispatcher = new EnvHttpProxyAgent({
-    connectTimeout: stallMs,
-    connect: trusted,
-    requestTls: trusted,
-    proxyTls: trusted,
-  })
+  const { request } = await import('undici')
+  const dispatchers = await openDispatchers(stallMs)
 
   async function get<T>(
     url: string,
-    read: (answer: Dispatcher.ResponseData, alive: () => void) => Promise<T>,
+    read: (answer: Dispatcher.ResponseData, alive: () => void, attempt: Attempt) => Promise<T>,
   ): Promise<T> {
+    const attempt: Attempt = { url }
     const stalled = new AbortController()
     const timer = setTimeout(() => stalled.abort(), stallMs)
     try {
-      const answer = await follow(url, AbortSignal.any([signal, stalled.signal]))
-      return await read(answer, () => timer.refresh())
+      const answer = await follow(attempt, url, AbortSignal.any([signal, stalled.signal]))
+      return await read(answer, () => timer.refresh(), attempt)
     } catch (error) {
       signal.throwIfAborted()
       if (error instanceof DeployError || isAboutTheDisk(error)) throw error
-      throw noAnswer(url, stalled.signal.aborted ? `no data for ${stallMs / 1000} s` : error)
+      throw noAnswer(attempt, stalled.signal.aborted ? `no data for ${stallMs / 1000} s` : error)
     } finally {
       clearTimeout(timer)
     }
   }
 
-  async function follow(url: string, stop: AbortSignal, redirects = 0): Promise<Dispatcher.ResponseData> {
+  async function follow(
+    attempt: Attempt,
+    url: string,
+    stop: AbortSignal,
+    redirects = 0,
+  ): Promise<Dispatcher.ResponseData> {
     const target = new URL(url)
     const headers: Record<string, string> = { 'user-agent': 'etcd-deploy', accept: '*/*' }
     if (target.username !== '') headers.authorization = basicAuth(target)
-    const answer = await request(target, { dispatcher, signal: stop, headers })
+    attempt.proxy = proxyFor(target, process.env)
+    const answer = await request(target, { dispatcher: dispatchers.through(attempt.proxy), signal: stop, headers })
     const { location } = answer.headers
     if (answer.statusCode < 300 || answer.statusCode >= 400 || typeof location !== 'string') return answer
     await answer.body.dump()
     const next = new URL(location, target)
-    if (redirects === maxRedirects) throw badAnswer(url, answer, `more than ${maxRedirects} redirects`)
+    if (redirects === maxRedirects) throw badAnswer(attempt, answer, `more than ${maxRedirects} redirects`)
     // Never switch from https to http: an attacker could then replace both the file and its checksum.
     if (next.protocol !== 'https:' && next.protocol !== target.protocol)
-      throw badAnswer(url, answer, `redirected from https to ${shownUrl(next.href)}`)
-    return follow(next.href, stop, redirects + 1)
+      throw badAnswer(attempt, answer, `redirected from https to ${shownUrl(next.href)}`)
+    return follow(attempt, next.href, stop, redirects + 1)
   }
 
   return {
     shown: shownUrl,
-    close: () => dispatcher.destroy(),
+    close: () => dispatchers.close(),
     text: (url, { absenceIsFine }) =>
-      get(url, async (answer, alive) => {
+      get(url, async (answer, alive, attempt) => {
         if (absenceIsFine && [403, 404, 410].includes(answer.statusCode)) {
           await answer.body.dump()
           return undefined
         }
-        if (answer.statusCode !== 200) throw badAnswer(url, answer, await beginning(answer))
+        if (answer.statusCode !== 200) throw badAnswer(attempt, answer, await beginning(answer))
         return readText(answer, alive)
       }),
     save: (url, path, onProgress) =>
-      get(url, async (answer, alive) => {
-        if (answer.statusCode !== 200) throw badAnswer(url, answer, await beginning(answer))
+      get(url, async (answer, alive, attempt) => {
+        if (answer.statusCode !== 200) throw badAnswer(attempt, answer, await beginning(answer))
         const length = Number(answer.headers['content-length'])
         const total = Number.isSafeInteger(length) && length > 0 ? length : undefined
         const hash = createHash('sha256')
@@ -92,7 +94,7 @@ export async function openWeb(signal: AbortSignal, stallMs = 30_000): Promise<We
         try {
           for await (const chunk of answer.body as AsyncIterable<Buffer>) {
             // Login pages of proxies and portals have status 200.
-            if (size === 0 && chunk[0] !== 0x1f) throw badAnswer(url, answer, chunk.toString('utf8'))
+            if (size === 0 && chunk[0] !== 0x1f) throw badAnswer(attempt, answer, chunk.toString('utf8'))
             alive()
             hash.update(chunk)
             await file.writeFile(chunk)
@@ -105,11 +107,6 @@ export async function openWeb(signal: AbortSignal, stallMs = 30_000): Promise<We
         return { sha256: hash.digest('hex'), size }
       }),
   }
-}
-
-/** Adds the machine's trust store, which may contain a company's own CA. Node.js does not read it by default. */
-function trustedCas(): string[] {
-  return [...new Set([...getCACertificates('default'), ...getCACertificates('system')])]
 }
 
 async function readText(answer: Dispatcher.ResponseData, alive: () => void): Promise<string> {

@@ -22,7 +22,11 @@ beforeAll(async () => {
   ca = await sampleCa()
   leaf = await makeLeaf(
     ca,
-    leafRequest({ kind: 'server', notBefore: new Date(Date.now() - 86_400_000), ...sansOf(['127.0.0.1']) }),
+    leafRequest({
+      kind: 'server',
+      notBefore: new Date(Date.now() - 86_400_000),
+      ...sansOf(['127.0.0.1', 'mirror.invalid']),
+    }),
   )
 })
 
@@ -67,13 +71,13 @@ describe("a company's own CA", () => {
   })
 })
 
-test('downloads use a tunnel through HTTPS_PROXY, except for hosts in NO_PROXY', async () => {
+test('downloads use a tunnel through HTTPS_PROXY, except to loopback', async () => {
   const asked: string[] = []
   const proxy = createProxy().listen(0, '127.0.0.1')
   proxy.on('connect', (request, client) => {
     asked.push(`CONNECT ${request.url}`)
-    const [host, port] = (request.url ?? '').split(':')
-    const upstream = connect(Number(port), host, () => {
+    const [, port] = (request.url ?? '').split(':')
+    const upstream = connect(Number(port), '127.0.0.1', () => {
       client.write('HTTP/1.1 200 OK\r\n\r\n')
       upstream.pipe(client).pipe(upstream)
     })
@@ -89,8 +93,8 @@ test('downloads use a tunnel through HTTPS_PROXY, except for hosts in NO_PROXY',
     HTTPS_PROXY: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
     SSL_CERT_FILE: await caFile(),
   }
+  expect(await fetched(url.replace('127.0.0.1', 'mirror.invalid'), env)).toBe('sums')
+  expect(asked).toEqual([`CONNECT mirror.invalid:${new URL(url).port}`])
   expect(await fetched(url, env)).toBe('sums')
-  expect(asked).toEqual([`CONNECT ${new URL(url).host}`])
-  expect(await fetched(url, { ...env, NO_PROXY: '127.0.0.1,.example.com' })).toBe('sums')
   expect(asked).toHaveLength(1)
 })

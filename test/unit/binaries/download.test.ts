@@ -1,23 +1,13 @@
 import { readFile } from 'node:fs/promises'
-import { createServer } from 'node:http'
-import { connect } from 'node:net'
-import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 
-import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 
 import { openWeb, type Web } from '#binaries/download.ts'
 import { failure } from './failure.ts'
 import { closedServer, release, serve, serveFiles, sha256, temporaryFolder } from './fakes.ts'
 
 const tarball = release('3.6.17')
-
-beforeEach(() => {
-  for (const name of ['http_proxy', 'HTTP_PROXY', 'https_proxy', 'HTTPS_PROXY']) vi.stubEnv(name, undefined)
-  vi.stubEnv('no_proxy', undefined)
-  vi.stubEnv('NO_PROXY', undefined)
-})
-afterEach(() => vi.unstubAllEnvs())
 
 async function web(options: { stallMs?: number; signal?: AbortSignal } = {}): Promise<Web> {
   const opened = await openWeb(options.signal ?? new AbortController().signal, options.stallMs)
@@ -138,54 +128,5 @@ describe('download', () => {
     expect(await opened.text(`${origin}/sums`, { absenceIsFine: true })).toBe('abc')
     expect(await opened.text(`${origin}/none`, { absenceIsFine: true })).toBeUndefined()
     await failure(opened.text(`${origin}/none`, { absenceIsFine: false }))
-  })
-})
-
-describe('a proxy', () => {
-  /** A proxy with CONNECT tunnels, which records the requests. */
-  async function proxy() {
-    const asked: string[] = []
-    const server = createServer((request, response) => {
-      asked.push(`GET ${request.url}`)
-      response.end(tarball)
-    })
-    server.on('connect', (request, client) => {
-      asked.push(`CONNECT ${request.url}`)
-      const [host, port] = (request.url ?? '').split(':')
-      const upstream = connect(Number(port), host, () => {
-        client.write('HTTP/1.1 200 OK\r\n\r\n')
-        upstream.pipe(client).pipe(upstream)
-      })
-    })
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-    onTestFinished(() => {
-      server.closeAllConnections()
-      server.close()
-    })
-    return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, asked }
-  }
-
-  test('in the environment is used, except for hosts in NO_PROXY', async () => {
-    const { origin, asked } = await serveFiles({ '/a.tar.gz': tarball })
-    const through = await proxy()
-    vi.stubEnv('HTTP_PROXY', through.url)
-    expect((await save(`${origin}/a.tar.gz`)).content).toEqual(tarball)
-    expect(through.asked).toHaveLength(1)
-    expect(through.asked[0]).toContain(origin.replace('http://', ''))
-    vi.stubEnv('NO_PROXY', '127.0.0.1')
-    asked.length = 0
-    await save(`${origin}/a.tar.gz`)
-    expect(through.asked).toHaveLength(1)
-    expect(asked).toEqual(['/a.tar.gz'])
-  })
-
-  test('is shown in errors without its login', async () => {
-    const [closedProxy, closed] = [await closedServer(), await closedServer()]
-    vi.stubEnv('HTTPS_PROXY', `http://ana:pass@${closedProxy}`)
-    const error = await failure(save(`https://${closed}/etcd.tar.gz`))
-    expect(error.tried).toBe(
-      `GET https://${closed}/etcd.tar.gz (the environment names the proxy http://${closedProxy}/)`,
-    )
-    expect(error.answered).toContain('ECONNREFUSED')
   })
 })

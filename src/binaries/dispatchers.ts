@@ -1,0 +1,40 @@
+import { createSecureContext, getCACertificates } from 'node:tls'
+
+import type { Dispatcher } from 'undici'
+
+import type { Proxy } from './proxy.ts'
+
+/** The connections for downloads: direct ones, and those through each proxy. */
+export interface Dispatchers {
+  through(proxy: Proxy | undefined): Dispatcher
+  close(): Promise<void>
+}
+
+export async function openDispatchers(connectTimeout: number): Promise<Dispatchers> {
+  const { Agent, ProxyAgent, Socks5ProxyAgent } = await import('undici')
+  const trusted = { secureContext: createSecureContext({ ca: trustedCas() }) }
+  const opened = new Map<string | undefined, Dispatcher>()
+
+  function open(proxy: URL | undefined): Dispatcher {
+    if (proxy === undefined) return new Agent({ connectTimeout, connect: trusted })
+    // With `proxyTls`, undici would also speak TLS to a SOCKS proxy.
+    if (proxy.protocol === 'socks5:') return new Socks5ProxyAgent(proxy, { connectTimeout, requestTls: trusted })
+    return new ProxyAgent({ uri: proxy.href, connectTimeout, requestTls: trusted, proxyTls: trusted })
+  }
+
+  return {
+    through(proxy) {
+      const dispatcher = opened.get(proxy?.url.href) ?? open(proxy?.url)
+      opened.set(proxy?.url.href, dispatcher)
+      return dispatcher
+    },
+    async close() {
+      await Promise.all([...opened.values()].map((dispatcher) => dispatcher.destroy()))
+    },
+  }
+}
+
+/** Adds the machine's trust store, which may contain a company's own CA. Node.js does not read it by default. */
+function trustedCas(): string[] {
+  return [...new Set([...getCACertificates('default'), ...getCACertificates('system')])]
+}
