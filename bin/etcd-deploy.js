@@ -1,5 +1,12 @@
 #!/usr/bin/env node
 // Plain JavaScript that any Node runs: an old one gets a sentence instead of a syntax error.
+if (process.platform === 'win32') {
+  process.stderr.write(
+    'etcd-deploy does not run on Windows itself: install it in WSL 2 (https://aka.ms/wsl), and keep the inventory on ' +
+      "WSL's own disk, such as in ~/etcd, not below /mnt/c.\n",
+  )
+  process.exit(2)
+}
 const [major, minor] = process.versions.node.split('.').map(Number)
 if (major < 22 || (major === 22 && minor < 19)) {
   process.stderr.write(

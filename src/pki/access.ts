@@ -1,6 +1,8 @@
+import { randomBytes } from 'node:crypto'
 import { lstatSync, readdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 
+import { createFile, removePath } from '#base/durable-files.ts'
 import { refusedError, type ErrorFacts } from '#base/errors.ts'
 import { quoteIfNeeded } from '#base/quote.ts'
 import { hasCode } from './publish.ts'
@@ -43,14 +45,37 @@ function problemOf(path: string, root: string): ErrorFacts | undefined {
   if (uid === undefined) return undefined
   if (stats.uid !== uid) {
     const message = `${path} belongs to user ID ${stats.uid}, but etcd-deploy runs as ${uid}`
-    return { message, next: `sudo chown -R ${uid} ${quoteIfNeeded(root)}` }
+    return { message, next: adviceFor(root, `sudo chown -R ${uid}`) }
   }
   if ((stats.mode & 0o077) === 0) return undefined
   const mode = (stats.mode & 0o777).toString(8).padStart(4, '0')
   return {
     code: 'pki-exposed',
     message: `${path} is open to other users (mode ${mode})`,
-    next: `chmod -R go-rwx ${quoteIfNeeded(root)}`,
+    next: adviceFor(root, 'chmod -R go-rwx'),
+  }
+}
+
+/** Advises to run `command` on the directory, unless its file system would ignore that. */
+function adviceFor(root: string, command: string): string[] {
+  if (keepsPermissions(root)) return [`${command} ${quoteIfNeeded(root)}`]
+  return [
+    'this file system cannot keep a file private, like a Windows drive in WSL, FAT or some network shares',
+    `move the inventory and ${root} to another disk; in WSL, use its own disk, such as ~/etcd, not /mnt/c`,
+    `then, in the new place: ${command} ${quoteIfNeeded(basename(root))}`,
+  ]
+}
+
+/** Tries it with an empty file, as the answer depends on the mount options too. Returns true if that is not possible. */
+function keepsPermissions(folder: string): boolean {
+  const probe = join(folder, `.probe-${randomBytes(6).toString('hex')}`)
+  try {
+    createFile({ path: probe, content: '', mode: 0o600 })
+    const { mode, uid } = lstatSync(probe)
+    removePath(probe)
+    return (mode & 0o077) === 0 && uid === process.getuid?.()
+  } catch {
+    return true
   }
 }
 

@@ -95,8 +95,7 @@ async function create(
   const signers = signerCas(signer)
   const state = { ...own, authorities: [...own.authorities, ...signers.map((ca) => authorityOf(ca, 1))] }
   const folder = clusterFolder(dir, state.cluster)
-  refuseUnsafe(dirname(folder), folder)
-  makeRoot(dirname(folder))
+  makeRootOf(folder)
   const ca = await makeFirst()
   const caFiles = await closedCaFiles({ folder, places: [], passphrase }, [ca, ...signers])
   const revoked = state.revoked.map((each) => ({ ...each, revokedAt: new Date(each.revokedAt) }))
@@ -145,8 +144,7 @@ export async function createAdoptedPki(
   signer?: Signer,
 ): Promise<PkiStore> {
   const folder = clusterFolder(dir, cluster)
-  refuseUnsafe(dirname(folder), folder)
-  makeRoot(dirname(folder))
+  makeRootOf(folder)
   const notBefore = new Date()
   const request = { cluster, generation: 2, key: tls.key, subject: tls.subject, notBefore, years: tls.caYears }
   const cas = await withSigner(found, signer, { ...request, generation: 1 })
@@ -217,8 +215,12 @@ function within(folder: string, files: Files): Files {
   return Object.fromEntries(Object.entries(files).map(([path, content]) => [join(folder, path), content]))
 }
 
-function makeRoot(root: string): void {
+function makeRootOf(folder: string): void {
+  const root = dirname(folder)
+  refuseUnsafe(root, folder)
   makeDirectory(root, 0o700)
+  // On some file systems, even a new directory is open to all.
+  refuseUnsafe(root, folder)
   hideFromGit(root)
 }
 
