@@ -5,6 +5,7 @@ import { pathToFileURL } from 'node:url'
 import { build, type Plugin } from 'rolldown'
 
 import { shellFile } from '#base/shell-file.ts'
+import { refuseCarriageReturns } from './line-endings.ts'
 import { sbomOfBundle } from './sbom.ts'
 import { thirdPartyLicenses } from './third-party-licenses.ts'
 
@@ -44,6 +45,8 @@ const featureApis: Plugin = {
     handler: () => ({ moduleSideEffects: false }),
   },
 }
+
+refuseCarriageReturns(resolve(import.meta.dirname, '..'))
 
 /**
  * By its API, as the command line prints a table of all chunks to whoever installs this.
