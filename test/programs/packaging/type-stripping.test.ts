@@ -41,7 +41,18 @@ function run(nodeFlags: string[], ...args: string[]) {
   return spawnSync(process.execPath, words, { cwd: folder, encoding: 'utf8', env: { HOME: folder } })
 }
 
-const withoutStripping = ['--no-experimental-strip-types']
+// The flag alone is not enough: Node would still strip a file to which a hook gives a TypeScript format.
+const refusingHook = `import { registerHooks } from 'node:module'
+registerHooks({
+  load(url, context, nextLoad) {
+    if (context.format?.endsWith('-typescript')) throw new Error('Node.js is not compiled with TypeScript support')
+    return nextLoad(url, context)
+  },
+})`
+const withoutStripping = [
+  '--no-experimental-strip-types',
+  `--import=data:text/javascript,${encodeURIComponent(refusingHook)}`,
+]
 
 describe("a Node without type stripping, like Debian's", () => {
   test.each(['inventory.ts', 'module.mts', 'common.cts', 'script.mjs'])('loads %s', (file) => {
