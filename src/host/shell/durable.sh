@@ -21,6 +21,10 @@ ed_find_disks() {
   })$ed_nl
 }
 
+# Runs a command without the lock of the scripts. For `COMMAND 9<&-`, dash would move the descriptor in the calling shell until the
+# command ends. `ed_end_scripts` would then miss that shell, and the script would continue without its controller.
+ed_unlocked() (exec 9<&-; "$@")
+
 ed_sync() { # paths, each with a line end
   ed_rest=$1
   set --
@@ -30,10 +34,10 @@ ed_sync() { # paths, each with a line end
     ed_rest=${ed_rest#*"$ed_nl"}
   done
   # No signal ends a sync, so it must not hold the lock of the scripts.
-  ! sync -f -- "$@" 2>/dev/null 9<&- || return 0
+  ! ed_unlocked sync -f -- "$@" 2>/dev/null || return 0
   # coreutils before 8.24 can only sync all file systems.
   case $(sync --help 2>&1) in *--file-system*) echo "the changes could not be written to the disk of $*" >&2; return 1 ;; esac
-  sync 9<&-
+  ed_unlocked sync
 }
 
 # All that the script has changed so far is on the disks before it continues.

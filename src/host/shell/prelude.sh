@@ -87,11 +87,11 @@ ed_label() { # temporary file, target. Sets the SELinux label, if the host has t
   if command -v matchpathcon >/dev/null 2>&1; then
     chcon -- "$(matchpathcon -n -- "$2")" "$1" 2>/dev/null || :
   elif [ -e "$2" ] && [ "$1" != "$2" ]; then
-    restorecon -- "$2" 9<&- 2>/dev/null || :
+    ed_unlocked restorecon -- "$2" 2>/dev/null || :
     chcon --reference="$2" -- "$1" 2>/dev/null || :
   else
     # restorecon needs an existing path. The temporary one is below the target's directory, whose rule applies to both.
-    restorecon -- "$1" 9<&- 2>/dev/null || :
+    ed_unlocked restorecon -- "$1" 2>/dev/null || :
   fi
 }
 

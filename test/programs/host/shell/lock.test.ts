@@ -1,5 +1,5 @@
 import { existsSync, readdirSync } from 'node:fs'
-import { mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -85,6 +85,20 @@ describe.skipIf(process.platform !== 'linux').concurrent.each(interpreters)(
       await lock.release()
       await expect(running).rejects.toThrow(/did not finish/)
       await sleep(3300)
+      expect(existsSync(join(folder, 'changed'))).toBe(false)
+    })
+
+    it('ends a script that waits for the disk', async ({ onTestFinished, expect }) => {
+      const { folder, ana, take, change } = await scene(shell, onTestFinished)
+      const lock = await take(ana)
+      await mkdir(join(folder, 'bin'))
+      const slowSync = '#!/bin/sh\n: >"$FOLDER/began"\nwhile kill -0 "$SCRIPT"; do sleep 0.05; done\n'
+      await writeFile(join(folder, 'bin', 'sync'), slowSync, { mode: 0o755 })
+      const running = change(ana, 'export FOLDER="$1" SCRIPT=$$ PATH="$1/bin:$PATH"; save_changes; : >"$1/changed"')
+      running.catch(() => {})
+      await expect.poll(() => existsSync(join(folder, 'began')), { timeout: 15_000 }).toBe(true)
+      await lock.release()
+      await expect(running).rejects.toThrow(/did not finish/)
       expect(existsSync(join(folder, 'changed'))).toBe(false)
     })
 
