@@ -3,7 +3,11 @@ import { parseEndpointStatus, parseMemberList } from '#etcd/etcdctl-output.ts'
 import type { ObservedEtcd } from '../state.ts'
 import { loginIn, wantsUser } from './login.ts'
 
-export function readEtcd(output: ProbeOutput | undefined): ObservedEtcd | undefined {
+/**
+ * `mainPid` is the process that the probe of the host has found just before, or 0. Only that process can count as
+ * healthy: the steps would otherwise accept a member whose settings they have not seen.
+ */
+export function readEtcd(output: ProbeOutput | undefined, mainPid?: string): ObservedEtcd | undefined {
   // These lines are about the files of the member, which are also read while it is stopped.
   if (output === undefined || output.stdout.replaceAll(/^(?:v2|stored) .*/gm, '').trim() === '') return undefined
   const answer = (name: string): { text: string; code: number } => {
@@ -28,8 +32,12 @@ export function readEtcd(output: ProbeOutput | undefined): ObservedEtcd | undefi
   const listed = alarms.code === 0 ? alarms.text.split('\n').filter((line) => line.includes('alarm:')) : []
   const login = loginIn(output.stdout)
   const isRefused = health.code !== 0 && wantsUser(health.text)
+  const serves = health.code === 0 || isRefused
+  const asked = answer('process').text
+  const hasJustStarted = serves && asked !== '' && mainPid !== undefined && (mainPid === '0' || asked !== mainPid)
+  const trouble = health.code === 0 ? '' : health.text
   return {
-    healthy: health.code === 0 || isRefused,
+    healthy: serves && !hasJustStarted,
     ...(isRefused && { wantsUser: true }),
     ...(login && { login }),
     ...(answer('watch').text.includes('etcdserver: no leader') && { lacksLeader: true }),
@@ -42,7 +50,7 @@ export function readEtcd(output: ProbeOutput | undefined): ObservedEtcd | undefi
     status: endpoint && { ...endpoint, errors: [...endpoint.errors, ...listed] },
     members: list?.members,
     clusterId: endpoint?.clusterId ?? list?.clusterId,
-    trouble: health.code === 0 ? '' : health.text,
+    trouble: hasJustStarted ? 'it started while its host was read' : trouble,
   }
 }
 

@@ -15,7 +15,7 @@ import { readClaim } from './claim.ts'
 import { readEtcd } from './etcd.ts'
 import { readEntries, readFiles, readRestricted, readSpace, readFormed } from './files.ts'
 import { isRouteSource, readAddress, readListening, readOthers, readPeerAddresses, readPeers } from './network.ts'
-import { readAdded, readProcess, readUnit } from './service.ts'
+import { readAdded, readMainPid, readProcess, readUnit } from './service.ts'
 
 /** Parses the output of the probes. Invalid parts count as missing, which never makes a step less careful. */
 export function readHost(cluster: Cluster, reading: HostReading, more: readonly ParsedProbe[] = []): ObservedHost {
@@ -100,7 +100,7 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
       .join('\n'),
     formed: files.has(at.formed) ? readFormed(files.get(at.formed)?.text ?? '') : undefined,
     operation: files.has(at.operation) ? readClaim(cluster, files.get(at.operation)?.text ?? '') : undefined,
-    etcd: readEtcd(reading.outputs['etcd']),
+    etcd: readEtcd(reading.outputs['etcd'], readMainPid(lines('unit'))),
     storedBytes: readStoredBytes(reading.outputs['etcd']?.stdout ?? ''),
     v2: readV2Keys(reading.outputs['etcd']?.stdout ?? ''),
     peers: readPeers(reading.outputs['peers']),

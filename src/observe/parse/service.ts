@@ -17,6 +17,10 @@ export function readUnit(lines: string[]): ObservedUnit {
   }
 }
 
+export function readMainPid(unit: string[]): string | undefined {
+  return pairs(unit)['MainPID']
+}
+
 /** Linux has this unit in /proc on every architecture that etcd runs on. */
 const ticksPerSecond = 100
 

@@ -21,6 +21,8 @@ ask_stored() {
 read_unit
 case $active in active | activating | reloading) ;; *) ask_stored; ask_v2_data; exit 0 ;; esac
 [ -x "$etcdctl" ] || { ask_v2_data; exit 0; }
+# The probe of the host has read the unit earlier, and may have found another process or none. A found member has no unit of ours.
+[ "$pid" = "${found_pid:-}" ] || echo "process $pid"
 point_to_member
 expect_small_answers
 tell() { # name, lines

@@ -41,3 +41,15 @@ test.each([
   const stdout = `health exit 1\nstatus exit 2\nwatch watch was canceled (${reason})\n`
   expect(readEtcd({ code: 0, stdout, firstLineAtMs: 0 })?.lacksLeader).toBe(lacksLeader)
 })
+
+test.each([
+  ['the same process', '71', 'process 71', true],
+  ['no process', '0', 'process 71', false],
+  ['no process, like the probe of etcd before its request', '0', 'process 0', false],
+  ['an earlier process', '64', 'process 71', false],
+  ['no process in our unit, as another tool runs the member', '0', '', true],
+  ['no answer from systemd', undefined, 'process 71', true],
+])('decides whether a successful read shows health if the probe of the host found %s', (_, mainPid, asked, healthy) => {
+  const etcd = readEtcd({ code: 0, stdout: `${asked}\nhealth exit 0\n`, firstLineAtMs: 0 }, mainPid)
+  expect(etcd).toMatchObject({ healthy, trouble: healthy ? '' : 'it started while its host was read' })
+})
