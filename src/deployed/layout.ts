@@ -52,6 +52,11 @@ export function walDirOf({ paths: { wal } }: HostCluster): string | undefined {
   return wal === undefined ? undefined : `${wal}/member`
 }
 
+/** The directories of rollback files. A restart fills `.new` before it renames it, and a rollback may need `.next`. */
+export function rollbackDirs({ previousDir }: Pick<Layout, 'previousDir'>): string[] {
+  return ['', '.new', '.next'].map((suffix) => previousDir + suffix)
+}
+
 export const wrapperFolders = {
   usual: '/usr/local/bin',
   /** For hosts with a read-only /usr. */

@@ -1,5 +1,5 @@
 import { shellFile } from '#base/shell-file.ts'
-import { layoutOf } from '#deployed/layout.ts'
+import { layoutOf, rollbackDirs } from '#deployed/layout.ts'
 import { differencesBetween, runsReplacedBinary } from '#desired/compare-process.ts'
 import type { EtcdStep } from '#desired/state.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
@@ -16,13 +16,14 @@ export const discardRollbackFiles: EtcdStep = {
   next: ({ cluster }, observed) =>
     changeEach(observed, (on) => {
       const { env, previousDir } = layoutOf(cluster)
-      if (!on.files.has(previousDir) || !isHealthyWithCurrentFiles(on, env)) return undefined
+      const dirs = rollbackDirs({ previousDir })
+      if (!dirs.some((dir) => on.files.has(dir)) || !isHealthyWithCurrentFiles(on, env)) return undefined
       return {
         what: 'remove the backups of an interrupted restart',
         why: 'the member is healthy with its new files',
         script: { text: discard, args: [previousDir] },
         timeoutMs: 30_000,
-        after: (now) => ({ files: without(now, [previousDir]) }),
+        after: (now) => ({ files: without(now, dirs) }),
       }
     }),
 }

@@ -1,6 +1,6 @@
 import { shellFile } from '#base/shell-file.ts'
 import { featureFiles, pathsOf, type FeatureFile } from '#deployed/feature-files.ts'
-import { layoutOf, possibleWrappers } from '#deployed/layout.ts'
+import { layoutOf, possibleWrappers, rollbackDirs } from '#deployed/layout.ts'
 import { loginLayoutOf } from '#deployed/login/layout.ts'
 import type { Probe } from '#engine/playbook.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
@@ -69,7 +69,7 @@ export function hostProbe(cluster: Cluster, node: Node, before?: ObservedHost): 
     ...(wal === '' ? [] : [wal]),
     at.stateDir,
     at.readyDir,
-    at.previousDir,
+    ...rollbackDirs(at),
   ]
   const existence = [
     at.wasReady,

@@ -6,7 +6,7 @@ import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, expectHealthy, leadership } from '../support/cluster.ts'
 import { footprint, footprints } from '../support/footprint.ts'
-import { eventsOf, expectDone, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
+import { eventsOf, eventText, expectDone, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -115,7 +115,36 @@ test('after the controller was killed with a bad setting, up with the corrected 
   for (const [index, host] of hosts.entries()) {
     if (host !== first) expect(await footprint(host), host).toBe(before[index])
   }
+  expect(await rollbackFiles(first as NodeName), eventText(run)).toBe('')
   expect(summaryOf(await site.run('up')).changed).toEqual([])
+})
+
+test('up also removes the rollback files if systemd starts the member between the two probes of its host', async () => {
+  // The state after such a kill. This systemctl starts the member at the beginning of the second probe, once up has corrected the file.
+  const systemctl = `#!/bin/sh
+case $* in *' -p Job '*) grep -q LOG_OUTPUTS /etc/etcd/etcd.env || { rm "$0"; /bin/systemctl start etcd; } ;; esac
+exec /bin/systemctl "$@"
+`
+  await hostOutput(
+    'node2',
+    `set -e
+     systemctl stop etcd
+     mkdir /var/lib/etcd-deploy/etcd/previous
+     echo ETCD_LOG_OUTPUTS=${bad['log-outputs']} >>/etc/etcd/etcd.env
+     cat >/usr/local/sbin/systemctl && chmod +x /usr/local/sbin/systemctl`,
+    systemctl,
+  )
+  const run = await site.run('up')
+  expect(run.code, run.stdout).toBe(0)
+  await hostOutput('node2', 'test ! -e /usr/local/sbin/systemctl')
+  expect(stoppedMembers(run)).toEqual([])
+  expect(await rollbackFiles('node2'), eventText(run)).toBe('')
+})
+
+test('up removes the files of a restart that was killed while it made its backups', async () => {
+  await hostOutput('node2', 'mkdir /var/lib/etcd-deploy/etcd/previous.new')
+  await expectDone(site.run('up'))
+  expect(await rollbackFiles('node2')).toBe('')
 })
 
 test('a stopped member is started before any other restarts, so the quorum is never at risk', async () => {
@@ -127,6 +156,10 @@ test('a stopped member is started before any other restarts, so the quorum is ne
   expect(firstChange?.host).toBe('node3')
   expect(stoppedMembers(run).toSorted()).toEqual(['node1', 'node2'])
 })
+
+function rollbackFiles(host: NodeName): Promise<string> {
+  return hostOutput(host, "find /var/lib/etcd-deploy -name 'previous*'")
+}
 
 function runningWith(host: NodeName): Promise<string> {
   return hostOutput(host, `tr '\\0' '\\n' </proc/$(systemctl show etcd -p MainPID --value)/environ`)

@@ -33,6 +33,17 @@ test('removed backups need no further change', () => {
   expect(discardRollbackFiles.next(desired, change?.predict(observed) ?? observed)).toEqual([])
 })
 
+test.each(['.new', '.next'])('a directory previous%s is removed too', (suffix) => {
+  const left = new Map([
+    [env, file(written)],
+    [previousDir + suffix, file()],
+  ])
+  const observed = { hosts: new Map([['node1', host(of, 'node1', { files: left, process: process(running) })]]) }
+  const [change] = discardRollbackFiles.next(desired, observed)
+  expect(change).toMatchObject({ host: 'node1', script: { args: [previousDir] } })
+  expect(discardRollbackFiles.next(desired, change?.predict(observed) ?? observed)).toEqual([])
+})
+
 test.each<[string, ReachedHost]>([
   [
     'the process has other settings',
