@@ -1,16 +1,8 @@
-import { existsSync } from 'node:fs'
-
 import { run } from './process.ts'
 
-const publicMirror = 'http://deb.debian.org/debian'
-export const debianKeyring = '/usr/share/keyrings/debian-archive-keyring.gpg'
+export { debianKeyring, debianMissing } from './needs/debian.mjs'
 
-/** Returns why this machine cannot use Debian's archive, or undefined if it can. */
-export function debianMissing(): string | undefined {
-  if (!existsSync('/usr/bin/apt-get')) return 'this is not Debian'
-  if (!existsSync(debianKeyring)) return `${debianKeyring} is missing`
-  return undefined
-}
+const publicMirror = 'http://deb.debian.org/debian'
 
 /** Returns the Debian mirror of this machine's apt settings, because a local mirror is often the only reachable one. */
 export async function debianMirror(): Promise<string> {

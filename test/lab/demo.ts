@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline/promises'
 import { parseArgs } from 'node:util'
 
-import { engineNeeds } from './engine.ts'
+import { describePlan, enginePlan } from './engine.ts'
 import { cache } from './folders.ts'
 import { lab } from './hosts.ts'
 import { labDown, labReset, labUp, stateFiles } from './lab.ts'
@@ -34,12 +34,15 @@ async function demo(yes: boolean): Promise<number> {
   if (made.length < 3 && !existsSync(stateFiles.pki)) await labReset(['node1', 'node2', 'node3'])
   const { version } = await newestRelease(say)
   writeFileSync(stateFiles.version, `${version}\n`)
-  const server = await startReleaseServer(releasePort)
+  const server = await startReleaseServer(releasePort).catch((error: NodeJS.ErrnoException) => {
+    // `npm run lab -- serve` may be running, with the same files.
+    if (error.code !== 'EADDRINUSE') throw error
+  })
   try {
     const code = await etcdDeploy(['up', 'inventory.example.ts', ...(yes ? ['--yes'] : [])])
     if (code !== 0) return code
   } finally {
-    await server.close()
+    await server?.close()
   }
   const code = await etcdDeploy(['status', 'inventory.example.ts'])
   if (code === 0) console.log(next)
@@ -58,17 +61,17 @@ async function down(): Promise<number> {
 
 /** Asks on a terminal before it installs and starts an engine, because that changes the machine. Otherwise it prints what it does. */
 async function agreeToEngine(yes: boolean): Promise<void> {
-  const needs = await engineNeeds()
+  const needs = describePlan(enginePlan())
   if (needs === undefined) return
   if (yes || !process.stdin.isTTY || !process.stdout.isTTY) {
-    say(`No Docker engine answers: the demo will ${needs}; npm run demo -- --down stops it`)
+    say(`The demo will ${needs}`)
     return
   }
   const terminal = createInterface({ input: process.stdin, output: process.stdout })
-  const answer = await terminal.question(`No Docker engine answers. May the demo ${needs}? [Y/n] `)
+  const answer = await terminal.question(`Docker is not ready. May the demo ${needs}? [Y/n] `)
   terminal.close()
   if (!/^(y|yes|)$/i.test(answer.trim()))
-    throw new LabError('The demo needs a Docker engine: start one, then run it again.')
+    throw new LabError('The demo needs a running Docker engine and Docker Compose: set them up, then run it again.')
 }
 
 function etcdDeploy(args: string[]): Promise<number> {

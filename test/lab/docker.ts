@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 
 import { lab } from './hosts.ts'
+import { composeProgram } from './needs/read-machine.mjs'
 import { LabError, mustRun, run, type Ran } from './process.ts'
 import { currentSuite, suites, type Suite } from './suites.ts'
 
@@ -11,16 +12,9 @@ export async function engineAnswers(): Promise<boolean> {
   return code === 0 && stdout.trim() !== ''
 }
 
-/** Returns `docker compose`, or `docker-compose` if that plugin is missing, or undefined without both. */
-export async function composeProgram(): Promise<string[] | undefined> {
-  if ((await run('docker', ['compose', 'version'])).code === 0) return ['docker', 'compose']
-  // docker-compose 1.x needs most of a second to print its version.
-  return (await run('sh', ['-c', 'command -v docker-compose'])).code === 0 ? ['docker-compose'] : undefined
-}
-
 /** Runs docker compose with the lab's file and the settings for this machine's version of cgroups. */
 export async function compose(args: string[], image?: string, more: string[] = []): Promise<string> {
-  const program = await composeProgram()
+  const program = composeProgram()
   if (program === undefined) throw new LabError('docker compose (or docker-compose) is missing: install it')
   const files = ['docker-compose.test.yml', ...(await cgroupFiles(currentSuite())), ...more]
   const { LAB_DISK } = process.env

@@ -85,6 +85,11 @@ export async function labWipe(name: HostName): Promise<void> {
   await start([name], await ensureImage(() => {}), [name])
 }
 
+/** Deletes these hosts, and keeps the others. */
+export async function labRemove(names: HostName[]): Promise<void> {
+  await remove((await existing()).filter((name) => names.includes(name)))
+}
+
 /** Deletes hosts and network. The image, the keys and the releases stay cached. */
 export async function labDown({ engine = false, say = () => {} }: { engine?: boolean; say?: Say } = {}): Promise<void> {
   if (engineWasKilled()) await ensureEngine(say)

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { parseArgs } from 'node:util'
 
 import { folders } from './folders.ts'
-import { isHostName, labDown, labHost, labReset, labStatus, labUp, labWipe, nodes } from './lab.ts'
+import { isHostName, labDown, labHost, labRemove, labReset, labStatus, labUp, labWipe, nodes } from './lab.ts'
 import { printError } from './print-error.ts'
 import { LabError } from './process.ts'
 import { prepareReleases } from './releases/prepare.ts'
@@ -16,6 +16,7 @@ const usage = `npm run lab -- COMMAND
   up [--hosts N] [--bastion]   start node1..nodeN, also stopped ones (default 3, at most 7; the bastion starts with node7)
      [--suite NAME]            with this system, until down: ${suiteNames} (default ${defaultSuite})
   down [--engine]              delete hosts and network, and stop the Docker engine if the lab started it
+  down NODE...                 delete only these hosts
   reset [NODE...]              create the hosts again with the same keys
   wipe NODE                    the same for one host of the demo, whose certificates stay
   status                       list the hosts
@@ -40,8 +41,13 @@ const commands: Record<string, (args: string[]) => Promise<void>> = {
     await printStatus()
   },
   down: async (args) => {
-    const { values } = parseArgs({ args, options: { engine: { type: 'boolean' } } })
-    await labDown({ engine: values.engine ?? false, say: console.log })
+    const { values, positionals } = parseArgs({
+      args,
+      options: { engine: { type: 'boolean' } },
+      allowPositionals: true,
+    })
+    if (positionals.length > 0) await labRemove(positionals.map(hostNamed))
+    else await labDown({ engine: values.engine ?? false, say: console.log })
   },
   reset: async (args) => {
     const names = args.map(hostNamed)

@@ -8,6 +8,6 @@ if (isMainThread) {
   delays.enable()
   process.on('exit', () => {
     const cost = { blockMs: delays.max / 1e6, memoryMiB: process.resourceUsage().maxRSS / 1024 }
-    writeFileSync(process.env.TRIAL_COST, JSON.stringify(cost))
+    writeFileSync(process.env.TRIAL_COST ?? '', JSON.stringify(cost))
   })
 }

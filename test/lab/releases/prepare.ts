@@ -30,10 +30,11 @@ type DesiredState = { version: string; suite?: string }
 type Source = { name: string; get(wanted: DesiredState, folder: string): Promise<void> }
 
 /** Downloads or builds the missing releases. This takes a minute or two the first time. */
-export async function prepareReleases(say: Say = () => {}): Promise<Releases> {
+export async function prepareReleases(say: Say = () => {}, only?: readonly string[]): Promise<Releases> {
+  const releases = wantedReleases.filter(({ version }) => only?.includes(version) ?? true)
   // A Go build uses all cores. With two at a time a download can continue beside a build.
   const limit = pLimit(2)
-  const results = await Promise.all(wantedReleases.map((wanted) => limit(() => prepare(wanted, say))))
+  const results = await Promise.all(releases.map((wanted) => limit(() => prepare(wanted, say))))
   return {
     ready: results.flatMap((result) => ('tarball' in result ? [result] : [])),
     skipped: results.flatMap((result) => ('reason' in result ? [result] : [])),

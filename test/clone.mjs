@@ -1,0 +1,74 @@
+// Takes a fresh clone to a running TypeScript file. Plain JavaScript that any Node runs, as the dependencies may not be installed yet.
+import { spawnSync } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+
+import { installProblem, nodeOfNpm } from '../packaging/install-problem.mjs'
+
+const root = fileURLToPath(new URL('..', import.meta.url))
+
+/** Returns why this machine cannot install the dependencies, unless they are installed. */
+export function cloneProblem() {
+  return isInstalled() ? undefined : installProblem(process.platform, nodeOfNpm())
+}
+
+/** Installs the dependencies if needed, which also builds. Returns false if they are still missing. */
+export function install() {
+  if (!isInstalled()) npm('Installing the dependencies', ['ci', '--loglevel=error', '--include=optional'])
+  return isInstalled()
+}
+
+/** Builds the program if an earlier build has failed or was left out. Returns false if that fails. */
+export function build() {
+  return existsSync(join(root, 'dist/bundle/index.js')) || npm('Building', ['run', 'build'])
+}
+
+/**
+ * Runs a TypeScript file with the arguments of this process, and returns its exit code.
+ * @param {string} file
+ */
+export function runTypeScript(file) {
+  const locked = join(root, 'node_modules/.bin/node')
+  // With `ignore-scripts`, npm does not install the Node of the dependencies.
+  if (!existsSync(locked) && !process.features.typescript) {
+    console.error(
+      `Node.js ${process.versions.node} cannot run TypeScript: install a newer one with npm rebuild node --ignore-scripts=false`,
+    )
+    return 1
+  }
+  // Ctrl-C also reaches the child, which then cleans up.
+  process.on('SIGINT', () => {})
+  const args = [join(root, file), ...process.argv.slice(2)]
+  return spawnSync(existsSync(locked) ? locked : process.execPath, args, { cwd: root, stdio: 'inherit' }).status ?? 130
+}
+
+/**
+ * @param {string} what
+ * @param {string[]} args
+ */
+function npm(what, args) {
+  console.log(`${what} (npm ${args[0] === 'run' ? args.join(' ') : args[0]})`)
+  return spawnSync('npm', args, { cwd: root, stdio: ['ignore', 'inherit', 'inherit'] }).status === 0
+}
+
+/** Compares the installed packages with package-lock.json. Packages for other platforms may be missing. */
+function isInstalled() {
+  // npm writes this file at the end of an installation.
+  const installed = join(root, 'node_modules/.package-lock.json')
+  if (!existsSync(installed)) return false
+  const have = packages(installed)
+  // An npm on an unsuitable Node has installed everything but the compiled parts.
+  if (!Object.keys(have).some((path) => path.startsWith('node_modules/@rolldown/binding-'))) return false
+  return Object.entries(packages(join(root, 'package-lock.json')))
+    .filter(([path]) => path !== '')
+    .every(([path, { version, optional }]) => (path in have ? have[path]?.version === version : optional === true))
+}
+
+/**
+ * @param {string} lockFile
+ * @returns {Record<string, { version: string, optional?: boolean }>}
+ */
+function packages(lockFile) {
+  return JSON.parse(readFileSync(lockFile, 'utf8')).packages
+}
