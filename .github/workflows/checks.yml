@@ -20,9 +20,16 @@ jobs:
   linux:
     runs-on: ubuntu-24.04
     timeout-minutes: 240
+    # Like the machines of users: not root, not in UTC, and with a space in the path.
+    env:
+      TZ: Pacific/Chatham
+    defaults:
+      run:
+        working-directory: a clone
     steps:
       - uses: actions/checkout@v5
         with:
+          path: a clone
           # Some tests compare with earlier commits.
           fetch-depth: 0
           persist-credentials: false
@@ -32,8 +39,9 @@ jobs:
       - name: Install what the tests of a local sshd and of wrong clocks need
         run: sudo apt-get update && sudo apt-get install -y --no-install-recommends openssh-server libfaketime
       - run: npm test
+      - run: npm run test:full -- --rest --only programs
       - if: inputs.full || github.event_name == 'schedule'
-        run: npm run test:full -- --rest
+        run: npm run test:full -- --rest --only lab
 
   macos:
     runs-on: macos-15

@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util'
 
 import manifest from '../../package.json' with { type: 'json' }
-import { labs as labNumbers } from '../gate/lab.ts'
+import { labNumbers } from '../gate/lab.ts'
 import { passedBefore } from '../gate/passed-before.ts'
 import { disksMissing } from '../lab/disks.ts'
 import { printError } from '../lab/print-error.ts'

@@ -11,7 +11,7 @@ process.chdir(root)
 
 const changed = (await changedFiles()).filter((path) => existsSync(path))
 const code = changed.filter((path) => /\.(ts|mjs|js)$/.test(path))
-const scripts = changed.some((path) => path.endsWith('.sh')) ? await shellScripts(changed) : []
+const scripts = changed.some((path) => path.endsWith('.sh')) ? shellScripts(changed) : []
 const tests = [...new Set(code.flatMap(testsOf))]
 // A change can break the types in other files. The cache makes the check of unchanged files fast.
 const types = ['--noEmit', '--incremental', '--tsBuildInfoFile', 'node_modules/.cache/check.tsbuildinfo']

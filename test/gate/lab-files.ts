@@ -1,10 +1,11 @@
-import { labCommand, labs } from './lab.ts'
+import { labCommand } from './lab.ts'
 import type { FileResult } from './reporter.ts'
 import { runFiles, type Outcome } from './schedule.ts'
 import { countsText, markOf } from './stage.ts'
 import { asOneFile, runProject } from './vitest.ts'
 
 export interface LabRun {
+  labs: readonly number[]
   env?: Record<string, string>
   /** At this time the running files are ended. */
   untilMs?: number | undefined
@@ -18,13 +19,10 @@ const repetitionMs = 4 * 60_000
 /** Runs files of integration tests on the labs. Prints a line for each, and the whole output of those that fail. */
 export async function runLabFiles(
   files: readonly string[],
-  { env, untilMs, once = false, onPassed }: LabRun = {},
+  { labs, env, untilMs, once = false, onPassed }: LabRun,
 ): Promise<Outcome> {
   const interrupted = new AbortController()
-  const interrupt = (): void => {
-    interrupted.abort()
-    process.exit(130)
-  }
+  const interrupt = (): void => interrupted.abort()
   const endAfter = (extraMs: number): AbortSignal =>
     untilMs === undefined ? interrupted.signal : AbortSignal.any([interrupted.signal, timeoutAt(untilMs + extraMs)])
   const [timeIsUp, lastChance] = [endAfter(0), endAfter(repetitionMs)]
@@ -59,16 +57,17 @@ export async function runLabFiles(
     return result
   }
 
-  process.on('SIGINT', interrupt).on('SIGTERM', interrupt)
+  // The tests have process groups of their own, which Ctrl-C does not reach. They must end before their hosts are removed.
+  process.prependListener('exit', interrupt)
   try {
     return await runFiles(files, { labs, run, timeIsUp, once })
   } finally {
-    process.off('SIGINT', interrupt).off('SIGTERM', interrupt)
+    process.off('exit', interrupt)
   }
 }
 
-function reset(lab: number): Promise<void> {
-  return labCommand(lab, ['reset']).catch((error: Error) => console.log(error.message))
+async function reset(lab: number): Promise<void> {
+  await labCommand(lab, ['reset']).catch((error: Error) => console.log(error.message))
 }
 
 function timeoutAt(timeMs: number): AbortSignal {

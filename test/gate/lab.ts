@@ -1,51 +1,86 @@
+import { spawnSync } from 'node:child_process'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 
-import { engineNeeds } from '../lab/engine.ts'
-import { labNumber } from '../lab/hosts.ts'
-import { labHost, labUp, nodes } from '../lab/lab.ts'
+import { engineAnswers } from '../lab/docker.ts'
+import { describePlan, enginePlan } from '../lab/engine.ts'
+import { allHosts, isHostName, labNumber } from '../lab/hosts.ts'
 import { LabError, mustRun } from '../lab/process.ts'
-import { prepareReleases, type Releases } from '../lab/releases/prepare.ts'
 import { defaultSuite, type Suite } from '../lab/suites.ts'
 
+const labProgram = join(import.meta.dirname, '../lab/main.ts')
+
 /** Tests wait much, so two labs run side by side, unless LAB names one. More would make a small machine miss deadlines. */
-export const labs = process.env['LAB'] ? [labNumber] : [1, 2]
+export const labNumbers = process.env['LAB'] ? [labNumber] : [1, 2]
 
-/** Starts all hosts of the labs and prepares the etcd releases, or returns why this machine cannot run them. */
-export async function bringUpLab(say: (line: string) => void): Promise<Releases | { why: string }> {
-  const why = await missing(say)
-  if (why !== undefined) return { why }
-  // Building releases needs the processor, while starting hosts waits for packages, so both run at once.
-  const [releases] = await Promise.all([prepareReleases(say), labUp({ hosts: nodes.length, suite: defaultSuite, say })])
-  // An earlier test may have left a node cut off.
-  if (!(await answers(labHost('bastion').address)))
-    return { why: "this machine has no route to the containers' addresses" }
-  await startLabs(defaultSuite)
-  return releases
-}
+/** The labs of one run of tests. At its end, also after Ctrl-C, only the hosts and the engine that existed before remain. */
+export class Labs {
+  readonly numbers: readonly number[]
+  readonly #hosts: number
+  readonly #hostsBefore = new Map<number, string[]>()
+  #hadEngine = true
 
-/** Gives all labs hosts of this release of Debian. One lab follows the other, as the first builds the base image. */
-export async function startLabs(suite: Suite): Promise<void> {
-  for (const lab of labs) await labCommand(lab, ['up', '--hosts', String(nodes.length), '--suite', suite])
-}
+  constructor({ labs, hosts }: { labs: readonly number[]; hosts: number }) {
+    this.numbers = labs
+    this.#hosts = hosts
+    process.on('exit', () => this.cleanUp())
+  }
 
-/** A process belongs to one lab, so commands for the others run in a process of their own. */
-export async function labCommand(lab: number, args: readonly string[]): Promise<void> {
-  await mustRun(process.execPath, [join(import.meta.dirname, '../lab/main.ts'), ...args], { env: { LAB: String(lab) } })
-}
+  /** Returns why this machine cannot run tests on a lab. Changes and downloads nothing. */
+  decide(say: (line: string) => void): string | undefined {
+    try {
+      const plan = enginePlan()
+      const changes = describePlan(plan)
+      if (plan.noRoute === undefined && changes !== undefined) say(`The tests will ${changes}.`)
+      return plan.noRoute
+    } catch (error) {
+      if (error instanceof LabError) return error.message
+      throw error
+    }
+  }
 
-async function missing(say: (line: string) => void): Promise<string | undefined> {
-  try {
-    const needs = await engineNeeds()
-    if (needs !== undefined) say(`no Docker engine answers: will ${needs}; npm run lab -- down --engine stops it`)
-    return undefined
-  } catch (error) {
-    if (error instanceof LabError) return error.message
-    throw error
+  /** Starts the hosts. Returns the reason if the tests cannot use them. */
+  async start(): Promise<string | undefined> {
+    this.#hadEngine = await engineAnswers()
+    for (const lab of this.numbers) this.#hostsBefore.set(lab, this.#hadEngine ? [...(await hostsOf(lab)).keys()] : [])
+    await this.useSuite(defaultSuite)
+    // For example, the tests may run in a container that only has the socket of the engine.
+    const addresses = [...(await hostsOf(this.numbers[0] ?? 1)).values()]
+    const answered = await Promise.all(addresses.map(answers))
+    return answered.includes(true) ? undefined : 'this machine has no route to the addresses of containers'
+  }
+
+  /** Gives all labs hosts of this release of Debian. One lab follows the other, as the first builds the base image. */
+  async useSuite(suite: Suite): Promise<void> {
+    for (const lab of this.numbers) await labCommand(lab, ['up', '--hosts', String(this.#hosts), '--suite', suite])
+  }
+
+  /** Synchronous, as it also runs at the exit of the process. */
+  cleanUp(): void {
+    for (const [lab, before] of this.#hostsBefore) {
+      this.#hostsBefore.delete(lab)
+      const engine = !this.#hadEngine && this.#hostsBefore.size === 0 ? ['--engine'] : []
+      const added = allHosts.filter((name) => !before.includes(name))
+      if (added.length === 0) continue
+      spawnSync(process.execPath, [labProgram, 'down', ...(before.length === 0 ? engine : added)], {
+        env: { ...process.env, LAB: String(lab) },
+        stdio: 'inherit',
+      })
+    }
   }
 }
 
-/** Docker Desktop runs containers in a virtual machine, whose published ports are reachable, but not its addresses. */
+/** A process belongs to one lab, so commands for the others run in a process of their own. */
+export function labCommand(lab: number, args: readonly string[]): Promise<string> {
+  return mustRun(process.execPath, [labProgram, ...args], { env: { LAB: String(lab) } })
+}
+
+/** Returns the existing hosts with their addresses. */
+async function hostsOf(lab: number): Promise<Map<string, string>> {
+  const rows = (await labCommand(lab, ['status'])).split('\n').map((line) => line.split(/ +/))
+  return new Map(rows.flatMap(([name = '', , , address = '']) => (isHostName(name) ? [[name, address]] : [])))
+}
+
 function answers(address: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host: address, port: 22, timeout: 5000 })

@@ -1,18 +1,21 @@
 import { spawnSync } from 'node:child_process'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 
+import { nodes } from '../lab/hosts.ts'
+import { prepareReleases } from '../lab/releases/prepare.ts'
 import { defaultSuite, type Suite } from '../lab/suites.ts'
 import { runLabFiles } from './lab-files.ts'
-import { bringUpLab, startLabs } from './lab.ts'
+import { Labs, labNumbers } from './lab.ts'
 import { inOrder, recentlyChanged, turnOfCommit } from './order.ts'
+import { partsOf } from './parts.ts'
 import { passedBefore } from './passed-before.ts'
 import type { FileResult } from './reporter.ts'
 import { shellScripts } from './shell-scripts.ts'
 import { shellcheck } from './shellcheck.ts'
 import { npmScript, stage, total, type Counts } from './stage.ts'
 import { summaryText, type Summary } from './summary.ts'
-import { everyRun, fullFiles, otherSuites, releaseFiles } from './tiers.ts'
-import { runUnitFiles } from './unit-files.ts'
+import { everyCommand, fullFiles, otherSuites, promises, releaseFiles } from './tiers.ts'
 import { runProject } from './vitest.ts'
 import { isPackaged } from './where-run.ts'
 
@@ -23,9 +26,11 @@ const { values, positionals: words } = parseArgs({
     release: { type: 'boolean', default: false },
     // Leaves out what `npm test` has just done.
     rest: { type: 'boolean', default: false },
+    // Runs only these parts, such as `unit,programs`.
+    only: { type: 'string' },
     // Leaves out the integration tests that have passed since the last run without this flag began.
     resume: { type: 'boolean', default: false },
-    // Does not repeat a file that fails.
+    // Does not repeat a file of integration tests that fails.
     once: { type: 'boolean', default: false },
     // Ends the integration tests after this time.
     minutes: { type: 'string' },
@@ -34,26 +39,36 @@ const { values, positionals: words } = parseArgs({
 })
 const untilMs = values.minutes === undefined ? undefined : Date.now() + Number(values.minutes) * 60_000
 const ci = !['', '0', 'false', undefined].includes(process.env['CI'])
-const bin = new URL('../../node_modules/.bin', import.meta.url).pathname
-process.env['PATH'] = `${bin}:${process.env['PATH']}`
-process.chdir(new URL('../..', import.meta.url).pathname)
+const root = join(import.meta.dirname, '../..')
+process.env['PATH'] = `${join(root, 'node_modules/.bin')}:${process.env['PATH']}`
+process.chdir(root)
+// Listeners for `exit` then remove the hosts.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(130))
 
 const summary: Summary = { stages: [], skipped: [], results: [], unstable: [], notRun: [] }
+const isLong = values.full || values.release
+const parts = partsOf(values)
+// `npm test` needs only one lab, and leaves the first one to the demo's cluster.
+const labs = new Labs(
+  isLong ? { labs: labNumbers, hosts: nodes.length } : { labs: labNumbers.slice(-1), hosts: everyCommand.hosts },
+)
+
+const whyNoLab = parts.includes('lab') ? labs.decide(console.log) : undefined
+if (whyNoLab !== undefined) console.log(`The tests on the lab's hosts are left out. ${whyNoLab}`)
 
 const passed = await passedBefore<FileResult>(values.release ? 'release' : 'full', {
   resumes: values.resume,
-  isPart: words.length > 0 || !(values.full || values.release),
+  isPart: words.length > 0 || !isLong || !parts.includes('lab'),
 })
 // This clears the fault trials of an earlier run, in case this one is interrupted before them.
 if (values.release && !values.resume) await passedBefore('release-faults', { resumes: false, isPart: words.length > 0 })
-const isWhole = !values.release && !values.rest
-if (isWhole) await staticChecks()
+
+if (parts.includes('static')) await staticChecks()
 if (!values.rest) await check('build', () => npmScript('build'))
-// Some unit tests compare with the releases of etcd that the lab prepares, so it starts before them.
-const hasLab = isGreen() && (await check('lab', startLab)).passed > 0
-if (isWhole) await check('unit tests', unitTests)
-if (!isGreen()) summary.skipped.push('integration tests: fix the failures above first')
-else if (hasLab) await (values.release ? releaseTests() : integrationTests())
+if (parts.includes('unit')) await check('unit tests', () => vitestProject('unit*'))
+if (parts.includes('programs')) await programTests()
+if (parts.includes('lab')) await labTests()
+labs.cleanUp()
 console.log(`\n${summaryText(summary)}`)
 process.exitCode = isGreen() ? 0 : 1
 
@@ -72,18 +87,30 @@ async function staticChecks(): Promise<void> {
   await check('shell scripts', () => shell)
 }
 
-async function unitTests(): Promise<Counts> {
-  const { results, unstable } = await runUnitFiles((files) => runProject('unit', { files }), values.once)
+async function vitestProject(project: string): Promise<Counts> {
+  const results = await runProject(project)
   summary.results.push(...results)
-  summary.unstable.push(...unstable)
   return total(results)
 }
 
+async function programTests(): Promise<void> {
+  // Some of these tests run the releases of etcd, which are built for Linux.
+  if (process.platform === 'linux') await check('etcd releases', () => releases())
+  await check('programs', () => vitestProject('programs'))
+}
+
+async function labTests(): Promise<void> {
+  if (!isGreen()) return void summary.skipped.push('integration tests: fix the failures above first')
+  if ((await check('lab', startLab)).passed === 0) return
+  const ready = await check('etcd releases', () => releases(isLong ? undefined : everyCommand.releases))
+  if (ready.passed > 0 && isGreen()) await (values.release ? releaseTests() : integrationTests())
+}
+
 async function integrationTests(): Promise<void> {
-  const rest = fullFiles().filter((file) => !everyRun.includes(file))
+  const others = fullFiles().filter((file) => file !== everyCommand.file && !promises.includes(file))
   const files = [
-    ...(values.rest ? [] : everyRun),
-    ...(values.full ? inOrder(rest, await recentlyChanged(), await turnOfCommit()) : []),
+    ...(values.rest ? [] : [everyCommand.file]),
+    ...(values.full ? [...promises, ...inOrder(others, await recentlyChanged(), await turnOfCommit())] : []),
   ]
   await check('integration tests', () => labFiles(files))
 }
@@ -94,7 +121,7 @@ async function releaseTests(): Promise<void> {
   await check('further cases', () => labFiles(releaseFiles(), defaultSuite, { RELEASE: '1' }))
   for (const [suite, files] of Object.entries(otherSuites))
     await check(`hosts of ${suite}`, () => labFiles(files, suite as Suite))
-  await startLabs(defaultSuite)
+  await labs.useSuite(defaultSuite)
   if (words.length === 0 && untilMs === undefined) await check('further faults', furtherFaults)
 }
 
@@ -107,9 +134,15 @@ async function furtherFaults(): Promise<Counts> {
 async function labFiles(files: readonly string[], suite: Suite = defaultSuite, env = {}): Promise<Counts> {
   const earlier = chosen(files).flatMap((file) => passed.get(`${suite} ${file}`) ?? [])
   const open = chosen(files).filter((file) => passed.get(`${suite} ${file}`) === undefined)
-  if (suite !== defaultSuite && open.length > 0) await startLabs(suite)
+  if (suite !== defaultSuite && open.length > 0) await labs.useSuite(suite)
   const onPassed = (result: FileResult): void => passed.add(`${suite} ${result.file}`, result)
-  const { results, unstable, notRun } = await runLabFiles(open, { env, onPassed, untilMs, once: values.once })
+  const { results, unstable, notRun } = await runLabFiles(open, {
+    labs: labs.numbers,
+    env,
+    onPassed,
+    untilMs,
+    once: values.once,
+  })
   summary.results.push(...earlier, ...results)
   summary.unstable.push(...unstable)
   summary.notRun.push(...notRun)
@@ -121,16 +154,24 @@ function chosen(files: readonly string[]): string[] {
 }
 
 async function checkShell(): Promise<Counts> {
-  const ended = await shellcheck(await shellScripts())
+  const ended = await shellcheck(shellScripts())
   if ('reason' in ended) return { passed: 0, ...missing([`shellcheck: ${ended.reason}`]) }
   if (ended.code !== 0) console.log(`${ended.stdout}${ended.stderr}`.trimEnd())
   return { passed: ended.code === 0 ? 1 : 0, failed: ended.code === 0 ? 0 : 1, skipped: 0 }
 }
 
 async function startLab(): Promise<Counts> {
-  const brought = await bringUpLab(console.log)
-  if ('why' in brought) return { passed: 0, ...missing([`lab, integration tests: ${brought.why}`]) }
-  return { passed: 1, ...missing(brought.skipped.map(({ version, reason }) => `etcd ${version}: ${reason}`)) }
+  const why = whyNoLab ?? (await labs.start())
+  if (why === undefined) return { passed: 1, failed: 0, skipped: 0 }
+  return { passed: 0, ...missing([`all tests on the lab's hosts: ${why}`]) }
+}
+
+/** Passes if it has got the releases that most tests need. */
+async function releases(only?: readonly string[]): Promise<Counts> {
+  const { skipped } = await prepareReleases(console.log, only)
+  const suffices = skipped.every(({ version }) => !everyCommand.releases.includes(version))
+  const reasons = skipped.map(({ version, reason }) => `the tests with etcd ${version}: ${reason}`)
+  return { passed: Number(suffices), ...missing(reasons) }
 }
 
 /** What this machine lacks is a failure in CI, and is listed as skipped elsewhere. */

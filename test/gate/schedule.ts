@@ -41,7 +41,7 @@ export async function runFiles(files: readonly string[], schedule: Schedule): Pr
 }
 
 /** A repetition counts only if it has run tests and all have passed. */
-export function noteRepetition(outcome: Outcome, failed: FileResult, repeated: FileResult | undefined): void {
+function noteRepetition(outcome: Outcome, failed: FileResult, repeated: FileResult | undefined): void {
   const hasPassed = repeated !== undefined && repeated.passed > 0 && repeated.failed === 0
   if (hasPassed) outcome.unstable.push(failed.file)
   outcome.results.push(hasPassed ? repeated : failed)

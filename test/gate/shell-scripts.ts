@@ -1,17 +1,10 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
-import { mustRun } from '../lab/process.ts'
-
 /** Returns the scripts that no other script sources. With `changed`, returns only those that contain one of these files. */
-export async function shellScripts(changed?: readonly string[]): Promise<string[]> {
-  const listed = await mustRun('git', ['ls-files', '--cached', '--others', '--exclude-standard', '*.sh'])
-  const scripts = new Map(
-    listed
-      .split('\n')
-      .filter((path) => existsSync(path))
-      .map((path) => [path, sourcedBy(path)]),
-  )
+export function shellScripts(changed?: readonly string[]): string[] {
+  const listed = globSync('{bench,bin,docs,packaging,src,test}/**/*.sh').toSorted()
+  const scripts = new Map(listed.map((path) => [path, sourcedBy(path)]))
   const sourced = new Set([...scripts.values()].flat())
   const has = (path: string, part: string): boolean =>
     path === part || (scripts.get(path) ?? []).some((each) => has(each, part))

@@ -19,7 +19,7 @@ export function summaryText({ stages, skipped, results, unstable, notRun }: Summ
     list('Slowest files, with their set-up', slowest(results.map(({ file, seconds }) => ({ name: file, seconds })))),
     list('Slowest tests', slowest(tests)),
     list('Not run, as the time was up', notRun),
-    list('Unstable, as they passed only at the second try; mend them next', unstable),
+    list('Unstable, as they passed only at the second try; fix them next', unstable),
     list(
       'Failed',
       results.filter(({ failed }) => failed > 0).map(({ file }) => file || 'an error outside the tests'),

@@ -2,9 +2,11 @@ import { globSync, readFileSync } from 'node:fs'
 
 import { importsIn, type Import } from '../imports/read.ts'
 
-/** `npm test` runs these: each command once, and the promises that only real hosts can show. */
-export const everyRun = [
-  'every-command',
+/** `npm test` runs this file, which uses each command once. It needs only these hosts and releases. */
+export const everyCommand = { file: pathOf('every-command'), hosts: 3, releases: ['3.6.17', '3.7.4'] }
+
+/** The promises that only real hosts can show. `test:full` begins with them, so that a run with a time limit reaches them. */
+export const promises = [
   'cluster/up',
   'cluster/settings',
   'cluster/secrets',

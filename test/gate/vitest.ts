@@ -57,7 +57,6 @@ function vitest(args: string[], { env, print, signal }: VitestOptions): Promise<
       cwd: join(import.meta.dirname, '../..'),
       env: { ...process.env, ...env },
       stdio: ['ignore', output, output],
-      shell: process.platform === 'win32',
       // A process group of its own, so that the programs that the tests have started end with it.
       detached: signal !== undefined,
     })

@@ -90,10 +90,9 @@ export function copyFolder(from: string, to: string): void {
 }
 
 export async function tarballOf(version: string): Promise<string> {
-  const { ready, skipped } = await prepareReleases()
-  const release = ready.find((each) => each.version === version)
-  if (release !== undefined) return release.tarball
-  throw new Error(skipped.find((each) => each.version === version)?.reason ?? `the lab has no etcd ${version}`)
+  const { ready, skipped } = await prepareReleases(undefined, [version])
+  if (ready[0] !== undefined) return ready[0].tarball
+  throw new Error(skipped[0]?.reason ?? `the lab has no etcd ${version}`)
 }
 
 function inventoryText(inventory: Inventory): string {
