@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 
@@ -31,8 +32,9 @@ export class Labs {
     try {
       const plan = enginePlan()
       const changes = describePlan(plan)
-      if (plan.noRoute === undefined && changes !== undefined) say(`The tests will ${changes}.`)
-      return plan.noRoute
+      const why = plan.noRoute ?? inotifyProblem(this.numbers.length * this.#hosts)
+      if (why === undefined && changes !== undefined) say(`The tests will ${changes}.`)
+      return why
     } catch (error) {
       if (error instanceof LabError) return error.message
       throw error
@@ -73,6 +75,13 @@ export class Labs {
 /** A process belongs to one lab, so commands for the others run in a process of their own. */
 export function labCommand(lab: number, args: readonly string[]): Promise<string> {
   return mustRun(process.execPath, [labProgram, ...args], { env: { LAB: String(lab) } })
+}
+
+/** A host with etcd uses 6 instances when it is idle, and the machine needs its own. Linux allows 128 by default. */
+function inotifyProblem(hosts: number): string | undefined {
+  const allowed = Number(readFileSync('/proc/sys/fs/inotify/max_user_instances', 'utf8'))
+  if (allowed >= 8 * hosts + 64) return undefined
+  return `${allowed} inotify instances are too few for ${hosts} hosts: run sudo sysctl fs.inotify.max_user_instances=1024`
 }
 
 /** Returns the existing hosts with their addresses. */

@@ -62,7 +62,7 @@ const commands: Record<string, (args: string[]) => Promise<void>> = {
     const [name = '', user = 'deploy'] = target.split('@').toReversed()
     const [program = '', ...args] = sshCommand(hostNamed(name), user, command)
     const { status, error } = spawnSync(program, args, { stdio: 'inherit' })
-    if (error) throw new LabError(`ssh: ${error.message}`)
+    if (error) throw new LabError(`ssh cannot be started (${error.message}): install openssh-client`)
     process.exitCode = status ?? 1
   },
   releases: async () => {

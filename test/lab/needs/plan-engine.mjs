@@ -31,7 +31,7 @@ function findProblem({ isRoot, debian, programs, hasCompose, endpoint, version: 
   if (/^(ssh|tcp):\/\/(?!(localhost|127\.[\d.]+|\[::1\])(:|$))/.test(endpoint))
     return `Docker uses the engine at ${endpoint}, but the hosts must run on this machine: unset DOCKER_HOST, or run: docker context use default`
   // Podman's own command needs no server. Docker's command may also be connected to Podman.
-  if (json !== undefined && (json.Server?.Components?.some(({ Name }) => /podman/i.test(Name)) ?? !json.Server))
+  if (/podman/i.test(error + JSON.stringify(json?.Server?.Components)) || (json !== undefined && !json.Server))
     return `docker is Podman here, with which the hosts are not tested: install Docker (${install(dockerPackages(debian))})`
   if (json !== undefined)
     return hasCompose || canInstall

@@ -64,10 +64,18 @@ export async function startUserMachine(suite: string, packages: readonly string[
     const network = ['slirp4netns', '--configure', '--mtu=65520', '--disable-host-loopback', init, 'tap0']
     spawn('sh', [...inCgroup(commands), ...network], { env: environment, stdio: 'ignore' })
 
-    const enter = (command: string, user = 'root'): string[] => [
+    const login = [
       ...inCgroup(commands),
-      ...['nsenter', '--target', init, '--all', 'env', '-i', '/usr/sbin/runuser', '--login', user, '-c', command],
+      'nsenter',
+      '--target',
+      init,
+      '--all',
+      'env',
+      '-i',
+      '/usr/sbin/runuser',
+      '--login',
     ]
+    const enter = (command: string, user = 'root'): string[] => [...login, user, '-c', command]
     const machine: UserMachine = {
       root,
       run: (command, user) => run('sh', enter(command, user)),

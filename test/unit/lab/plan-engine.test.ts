@@ -50,6 +50,7 @@ test.for<[string, Partial<Machine>, RegExp]>([
     /permission denied".*usermod -aG docker/,
   ],
   ["Podman's command", { isRoot: true, version: { json: {} } }, /is Podman/],
+  ['a Podman that fails', { version: { error: 'Emulate Docker CLI using podman. Error: no newuidmap' } }, /is Podman/],
   ["Podman's socket", { version: { json: { Server: { Components: [{ Name: 'Podman Engine' }] } } } }, /is Podman/],
   ['an engine on another machine', { endpoint: 'ssh://build.example.com' }, /unset DOCKER_HOST/],
 ])('a machine with %s gets the fix', ([, machine, fix]) => {
