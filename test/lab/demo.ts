@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline/promises'
 import { parseArgs } from 'node:util'
 
+import { quote } from '#base/quote.ts'
 import { describePlan, enginePlan } from './engine.ts'
 import { cache } from './folders.ts'
 import { lab } from './hosts.ts'
@@ -17,13 +18,17 @@ import { releasePort, startReleaseServer } from './releases/server.ts'
 const usage = `npm run demo [-- --yes]     create an etcd cluster with TLS on three containers
 npm run demo -- --down     delete the containers and the cluster`
 
+const bin = join(import.meta.dirname, '../../bin/etcd-deploy.js')
+
+// `npx etcd-deploy` would build the program again before each command.
 const next = `
 What to try next (docs/tutorial.md has more):
-  npx etcd-deploy status inventory.example.ts
+  alias etcd-deploy=${quote([process.execPath, bin].map(doubleQuoted).join(' '))}
+  etcd-deploy status inventory.example.ts
   npm run lab -- ssh node1 sudo etcdctl endpoint health --cluster
-  edit \`settings\` in inventory.example.ts, then: npx etcd-deploy plan inventory.example.ts
-  npx etcd-deploy up inventory.example.ts       apply the change, one member at a time
-  npm run demo -- --down                        delete everything`
+  edit \`settings\` in inventory.example.ts, then: etcd-deploy plan inventory.example.ts
+  etcd-deploy up inventory.example.ts       apply the change, one member at a time
+  npm run demo -- --down                    delete everything`
 
 async function demo(yes: boolean): Promise<number> {
   if (lab.LAB_PROJECT !== 'etcd-deploy-lab')
@@ -76,7 +81,6 @@ async function agreeToEngine(yes: boolean): Promise<void> {
 
 function etcdDeploy(args: string[]): Promise<number> {
   say(`$ etcd-deploy ${args.join(' ')}`)
-  const bin = join(import.meta.dirname, '../../bin/etcd-deploy.js')
   // Ctrl-C also reaches etcd-deploy, which cleans up. Its exit code then ends the demo.
   const ignore = () => {}
   process.on('SIGINT', ignore)
@@ -88,6 +92,10 @@ function etcdDeploy(args: string[]): Promise<number> {
       resolve(code ?? 130)
     })
   })
+}
+
+function doubleQuoted(path: string): string {
+  return `"${path.replaceAll(/["$`\\]/g, '\\$&')}"`
 }
 
 function say(line: string): void {

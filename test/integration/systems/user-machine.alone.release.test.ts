@@ -3,6 +3,7 @@ import { join } from 'node:path'
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
+import { quote } from '#base/quote.ts'
 import { everyCommand } from '../../gate/tiers.ts'
 import { folders } from '../../lab/folders.ts'
 import { mustRun } from '../../lab/process.ts'
@@ -56,7 +57,8 @@ describe.for([
   })
 
   async function runBoth(user: string): Promise<void> {
-    expect(await machine.output(inClone('npm run demo'), user)).toContain('3 members, all healthy')
+    const demo = await machine.output(inClone('npm run demo'), user)
+    expect(demo).toContain('3 members, all healthy')
     const ofDemo = await containers()
     expect(ofDemo).toHaveLength(3)
     const cgroups = await machine.output(`docker exec ${ofDemo[0]} find /sys/fs/cgroup -type d`)
@@ -65,7 +67,8 @@ describe.for([
 
     expect(await passingTests(user)).toMatch(/✓ integration tests/)
     expect(await containers()).toEqual(ofDemo)
-    const status = await machine.output(inClone('npx etcd-deploy status inventory.example.ts'), user)
+    const [advised = ''] = /alias .*\n.*/.exec(demo) ?? []
+    const status = await machine.output(inClone(`sh -c ${quote(advised)}`), user)
     expect(status).toContain('3 members, all healthy')
     await machine.output(inClone('npm run demo -- --down'), user)
     expect(await containers()).toEqual([])
