@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
 
 import { beforeAll, describe, expect, it, type TestContext } from 'vitest'
 
@@ -25,7 +25,7 @@ async function otherController(
   fence: Fence,
   changeAfterSeconds: number,
 ): Promise<ChildProcess> {
-  const script = join(import.meta.dirname, 'controller.ts')
+  const script = fileURLToPath(new URL('controller.ts', import.meta.url))
   const child = spawn(process.execPath, [script, 'node1', user, fence.dir, String(changeAfterSeconds)], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })

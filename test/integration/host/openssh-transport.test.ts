@@ -6,6 +6,7 @@ import { createServer, type AddressInfo, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
 
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 
@@ -313,7 +314,7 @@ exec "$@"
 
     it('after etcd-deploy was killed, when the connection, the processes and the directory also end', async () => {
       const { target, log } = await loopbackSshd()
-      const script = join(import.meta.dirname, 'openssh-controller.ts')
+      const script = fileURLToPath(new URL('openssh-controller.ts', import.meta.url))
       const controller = spawn(process.execPath, [script, JSON.stringify(target)], {
         stdio: ['ignore', 'pipe', 'inherit'],
       })
