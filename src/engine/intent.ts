@@ -110,9 +110,14 @@ async function onReachable({ notOn }: Intent, context: Writer, what: string, scr
 /**
  * Records that the instructions for the pause after this stage were printed, so that `--continue` may pass it. If a run
  * is interrupted before this, the next one prints them again instead of continuing, as clients without new certificates
- * would be locked out.
+ * would be locked out. `alsoRecord` runs under the same locks.
  */
-export async function recordPause({ operation, ...places }: Intent, stage: string, context: Writer): Promise<void> {
+export async function recordPause(
+  { operation, ...places }: Intent,
+  stage: string,
+  context: Writer,
+  alsoRecord?: () => Promise<void>,
+): Promise<void> {
   if (operation.told.includes(stage)) return
   const script = { text: 'cat -- "$1" 2>/dev/null || :', args: [places.hostPath] }
   const locks = await takeLocks(context.connections, context.fence, {
@@ -122,6 +127,7 @@ export async function recordPause({ operation, ...places }: Intent, stage: strin
   try {
     // Since this run released its locks, another one may have ended or reversed the operation.
     if (![...locks.readings.values()].every((reading) => holds(reading, operationText(operation)))) return
+    await alsoRecord?.()
     const told = { ...operation, told: [...operation.told, stage] }
     const signal = AbortSignal.any([context.signal, locks.lost])
     await writeRecord({ ...places, operation: told }, { ...context, signal })

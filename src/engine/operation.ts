@@ -23,10 +23,12 @@ export interface OperationRecord {
    */
   onHosts?: true
   /**
-   * The record was found only on hosts, and the user has not typed its arguments again. The controller never stores
-   * such a record, except inside another record.
+   * The record was found only on hosts, and neither the command line nor a local file has confirmed it. The controller
+   * never stores such a record, except inside another record.
    */
   claimed?: true
+  /** The last stage in `told` of the record on a host. It counts only if `pki/` confirms it. */
+  claimedPause?: string
 }
 
 /** Adds this run's inventory to the recorded command. Returns an empty text if the record cannot be read. */

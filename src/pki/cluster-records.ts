@@ -7,6 +7,7 @@ import {
   withMembers,
   withoutEnded,
   withoutLeft,
+  type AnnouncedPause,
   type EndedMember,
   type Formed,
   type Left,
@@ -52,6 +53,14 @@ export class ClusterRecords {
   /** The highest revision of etcd that was recorded. */
   get etcdRevision(): number {
     return this.#state().etcdRevision ?? 0
+  }
+
+  get pause(): AnnouncedPause | undefined {
+    return this.#state().pause
+  }
+
+  async rememberPause(pause: Omit<AnnouncedPause, 'trusted'>): Promise<void> {
+    await this.#changeState((state) => ({ ...state, pause: { ...pause, trusted: state.ca.trusted } }))
   }
 
   async rememberFormed(formed: { clusterId: string; token: string; formedAt: Date }): Promise<void> {

@@ -36,6 +36,19 @@ export interface State {
   left?: Left[]
   /** The highest revision of etcd that was seen in any of these clusters. A restored cluster starts above it. */
   etcdRevision?: number
+  /** The last pause whose instructions were printed, so that a controller without the operation record can pass it. */
+  pause?: AnnouncedPause
+}
+
+export interface AnnouncedPause {
+  /** The name, start time and arguments in the operation record. */
+  operation: string
+  since: string
+  args: Readonly<Record<string, unknown>>
+  /** The stage before the pause. */
+  stage: string
+  /** The generations of the CAs that were trusted. They distinguish one rotation from the next. */
+  trusted: readonly number[]
 }
 
 /** A removed member whose host still needs a cleanup. The host may be unreachable for a long time. */

@@ -71,10 +71,14 @@ export function originOf(operation: OperationRecord, observed: ObservedState | u
   const since = operation.since === '' ? '' : ` at ${operation.since.replace(/\.\d+Z$/, 'Z')}`
   const by = operation.controller === '' ? '' : ` by ${operation.controller}`
   if (operation.claimed !== true) return `started${since}${by}`
-  const hosts = (observed === undefined ? [] : reachedHosts(observed)).flatMap(([name, on]) =>
-    on.operation !== undefined && operationText(on.operation) === operationText(operation) ? [name] : [],
-  )
+  const hosts = observed === undefined ? [] : hostsClaiming(operation, observed)
   return `started${since}${by}, as claimed by ${hosts.join(', ') || 'a host'}; this controller has no record of it`
+}
+
+export function hostsClaiming(claim: OperationRecord, observed: ObservedState): NodeName[] {
+  return reachedHosts(observed).flatMap(([name, on]) =>
+    on.operation !== undefined && operationText(on.operation) === operationText(claim) ? [name] : [],
+  )
 }
 
 export const claimCaution = 'root on a host can write such a record, so first make sure that a colleague has begun this'

@@ -17,12 +17,15 @@ export async function unconfirmedMoves(
   // Reject a record in which no member moves, because the user could not confirm it by repeating an argument.
   if (!cancels && moves.every(({ from, to }) => sameEndpoints(from, to))) return { lacks: ['no member moves'] }
   const members = (await state.openPki())?.records.formed?.members ?? []
-  // The user must repeat the arguments. If no arguments can express the moves, the inventory alone confirms them.
+  // If no arguments can express the moves, the inventory alone confirms them.
   const needsWords = !cancels && changeArguments(moves) !== undefined
   const isConfirmed = ({ node, from, to }: Move): boolean => {
     const listed = cluster.nodes.find(({ name }) => name === node)
     if (listed === undefined) return false
     const typed = wishes.filter((wish) => wish.node === node).flatMap((wish) => [wish, reversed(wish)])
+    // Until the move has ended, `pki/` has the old addresses.
+    const isInFiles = sameEndpoints(listed, to) && members.some((old) => old.name === node && sameEndpoints(old, from))
+    if (isInFiles) return true
     if (needsWords && typed.length === 0) return false
     const places = [listed, ...typed.map((wish) => wished(endpoints(listed), wish))]
     const known = [...places, ...members.filter(({ name }) => name === node)].flatMap(addressesOf)

@@ -35,13 +35,20 @@ export async function exportForClients(
 ): Promise<void> {
   const { cluster, emit } = session
   const { folder, leaves } = await writeForClients(session, store, observed)
-  emit({ type: 'note', message: `${message}; the CA bundle: ${join(folder, 'ca.crt')}` })
+  emit({ type: 'note', message: `${message}; the CA bundle: ${clientBundlePath(store)}` })
   for (const { name } of leaves)
     emit({ type: 'note', message: `for ${name}: ${join(folder, name)} (ca.crt, ${name}.crt, ${name}.key)` })
   if (cluster.tls.mode === 'mutual') emit({ type: 'note', message: await whoIsConnected(session) })
   emit({ type: 'note', message: `once every client has it: ${next}` })
   for (const way of back) emit({ type: 'note', message: way })
-  await recordPause(intent, stage, contextOf(session))
+  const { name: operation, since, args } = intent.operation
+  await recordPause(intent, stage, contextOf(session), async () =>
+    (await session.state.openPki())?.records.rememberPause({ operation, since, args, stage }),
+  )
+}
+
+export function clientBundlePath({ folder }: PkiStore): string {
+  return join(folder, 'clients', 'ca.crt')
 }
 
 /** Updates the files of an earlier pause, so that no client gets the previous CA from them. Returns their `ca.crt`. */
@@ -50,7 +57,7 @@ export async function renewHandedOut(
   store: PkiStore,
   observed: ObservedState,
 ): Promise<string | undefined> {
-  const file = join(store.folder, 'clients', 'ca.crt')
+  const file = clientBundlePath(store)
   if (!existsSync(file)) return undefined
   await writeForClients(session, store, observed)
   return file
@@ -64,7 +71,7 @@ async function writeForClients(
   const leaves = await clientLeaves(session, store, observed)
   const folder = join(store.folder, 'clients')
   writeFiles([
-    { path: join(folder, 'ca.crt'), content: bundleOf(store.clientTrust()), mode: 0o600 },
+    { path: clientBundlePath(store), content: bundleOf(store.clientTrust()), mode: 0o600 },
     ...leaves.flatMap((leaf) =>
       handoutFiles(store, leaf).map(({ name, content }) => ({
         content,

@@ -100,6 +100,7 @@ function confirmJob(claim: OperationRecord, typed: Job | undefined, options: Rol
     isDeepStrictEqual(argumentsOf(typed), argumentsOf({ ...recordedJob(claim), words: typed.words }))
   if (isRepeated) return { args: { id, ...typed }, finish: finishOf() }
   return {
+    code: 'operation-unfinished',
     lacks: [
       'operation.json below /var/lib/etcd-deploy on the hosts has the words of its command; if not, ask who has begun it',
     ],

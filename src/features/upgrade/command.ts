@@ -5,6 +5,7 @@ import { suspendableOperations } from '#engine/operation-traits.ts'
 import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
+import { quorumOf } from '#etcd/quorum.ts'
 import { parseVersion, sameSeries } from '#etcd/releases/versions.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { countWarnings } from '#inventory/rules/all.ts'
@@ -15,7 +16,7 @@ import { flawProblems } from '#preflight/certificates/ca-flaws.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
 import { lockoutProblems } from '#preflight/releases/lockouts.ts'
 import { releaseProblems } from '#preflight/releases/problems.ts'
-import { abortLine } from '#preflight/unfinished.ts'
+import { abortLine, hostsClaiming } from '#preflight/unfinished.ts'
 import { confirmQuorumImpact } from '#session/confirm.ts'
 import { beginOperation, suspendIfPossible } from '#session/operation/record.ts'
 import {
@@ -75,13 +76,17 @@ function operationOf(session: Session, options: OperationOptions, asked: Cluster
         return cluster.version !== to || releases.every((each) => each === from)
           ? {}
           : { lacks: [`the version was ${from}`] }
-      if (asked === undefined) return { lacks: [] }
+      // An outdated inventory can name an older release, and one host must not turn that into a downgrade.
+      const isCommon = hostsClaiming(claim, observed).length >= quorumOf(cluster.nodes.length)
+      const isInInventory = cluster.version === to && (isCommon || checkOutdated(cluster, observed).length === 0)
+      if (asked === undefined && !isInInventory) return { lacks: [] }
+      const { version } = asked ?? cluster
       // Check the version step, as a record from a host does not prove that it was checked. Skip this if a member
       // already runs the requested minor version: a rollback has its own rules.
-      if (!releases.some((release) => sameSeries(release, asked.version)))
+      if (!releases.some((release) => sameSeries(release, version)))
         refuse(
           session,
-          [...new Set(releases)].flatMap((release) => checkPath(release, asked.version)),
+          [...new Set(releases)].flatMap((release) => checkPath(release, version)),
         )
       return { finish: suggest`upgrade` }
     },

@@ -33,6 +33,7 @@ const stored = is.object({
   args: is.object({ replaced: is.unchecked.optional() }).loose().default({}),
   since: is.time.catch(''),
   controller: is.controller.catch(''),
+  told: is.list(is.matching(/^[a-z][A-Za-z ]{0,80}$/)).catch([]),
   beneath: is.unchecked.optional(),
   // A record in `replaced` has this key instead of `beneath`.
   suspended: is.unchecked.optional(),
@@ -45,6 +46,7 @@ function claimOf(cluster: Cluster, value: unknown, level: number): OperationReco
   if (record === undefined || rules === undefined || args === undefined) return undefined
   const nested = (inner: unknown) => (inner ? (claimOf(cluster, inner, level + 1) ?? unreadable) : undefined)
   const [suspended, replaced] = [nested(record.beneath ?? record.suspended), nested(record.args.replaced)]
+  const claimedPause = record.told.at(-1)
   return {
     name: record.name,
     args: { ...args, ...(replaced && { replaced }) },
@@ -53,6 +55,7 @@ function claimOf(cluster: Cluster, value: unknown, level: number): OperationReco
     controller: record.controller,
     // A host cannot prove that the user has read the instructions of a pause.
     told: [],
+    ...(claimedPause !== undefined && { claimedPause }),
     ...(suspended && { suspended }),
     claimed: true,
   }

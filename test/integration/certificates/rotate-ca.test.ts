@@ -1,7 +1,7 @@
-import { readdirSync, rmSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 
 import { readCertificates } from '#pki/certificate.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
@@ -11,14 +11,24 @@ import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy, leadership } from '../support/cluster.ts'
 import { clientsWith, clientUrl, expectAccepted, expectRefused } from '../support/expect-accepted.ts'
 import { footprints } from '../support/footprint.ts'
-import { eventsOf, expectDone, notesOf, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
+import {
+  eventsOf,
+  expectDone,
+  notesOf,
+  problemsOf,
+  summaryOf,
+  stoppedMembers,
+  problemText,
+} from '../support/run-events.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
-import { copyFolder, newSite, type Site } from '../support/site.ts'
+import { newSite, nextJob, type Site } from '../support/site.ts'
 import { clientFile, storeOf, tlsOf } from '../support/store.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const begin = ['rotate-certs', '--ca']
+const recordOnHost = '/var/lib/etcd-deploy/etcd/operation.json'
 let site: Site
+let recordAtPause: string
 
 beforeAll(async () => {
   await labReset(hosts)
@@ -51,6 +61,7 @@ test('--abort at the second pause restores the old CA after another pause for cl
   expect(eventsOf(back, 'pause')).toHaveLength(1)
   expect(stoppedMembers(back)).toEqual([])
   recorder.use(clientsWith(hosts, clientFileTls(site)))
+  site = await nextJob(site)
   const end = await site.run([...begin, '--abort', '--continue'])
   const report = await recorder.stop()
   expect(end.code, end.stdout).toBe(0)
@@ -62,13 +73,14 @@ test('--abort at the second pause restores the old CA after another pause for cl
 })
 
 test(
-  'the rotation has three stages and two pauses, and clients lose nothing under load',
+  'the rotation has three stages and two pauses, each in a new job of CI, and clients lose nothing under load',
   { timeout: 300_000 },
   async () => {
     const old = await tlsOf(site, 'app')
     const { leader, term } = await leadership('node1')
     const recorder = await startRecorder(clientsWith(hosts, old))
 
+    site = await nextJob(site)
     const first = await site.run(begin)
     expect(first.code, first.stdout).toBe(0)
     expect(stoppedMembers(first).toSorted()).toEqual(hosts)
@@ -92,6 +104,7 @@ test(
 
     const bundled = { ...old, ca: clientFile(site, 'ca.crt') }
     recorder.use(clientsWith(hosts, bundled))
+    site = await nextJob(site)
     const second = await site.run([...begin, '--continue'])
     expect(second.code, second.stdout).toBe(0)
     expect(eventsOf(second, 'pause')).toHaveLength(1)
@@ -103,33 +116,34 @@ test(
     await expectEtcdctlTakes(clientFileTls(site))
 
     recorder.use(clientsWith(hosts, clientFileTls(site)))
-    const elsewhere = await newSite({ nodes: hosts, from: site, tls: { clients: { app: { cn: 'app' } } } })
+    const older = await newSite({ nodes: hosts, from: site, tls: { clients: { app: { cn: 'app' } } } })
+    onTestFinished(() => older.remove())
+    site = await nextJob(site)
+    recordAtPause = await hostOutput('node1', `cat ${recordOnHost}`)
     const now = await leadership('node1')
-    const third = await elsewhere.run([...begin, '--continue'])
+    const third = await site.run([...begin, '--continue'])
     const report = await recorder.stop()
     expect(third.code, third.stdout).toBe(0)
+    expect(eventsOf(third, 'pause')).toEqual([])
     expect(stoppedMembers(third).toSorted()).toEqual(hosts)
     expect(stoppedMembers(third).at(-1)).toBe(now.leader)
     expectUnharmed(report, { longestGapMs: 2000 })
     await expectRefused(hosts, old, /./)
     await expectRefused(hosts, bundled)
-    await expectAccepted(hosts, await tlsOf(elsewhere, 'app'))
+    await expectAccepted(hosts, await tlsOf(site, 'app'))
     // Clients that get this file from now on must not trust the previous CA.
-    expect(clientFile(elsewhere, 'ca.crt').match(/BEGIN CERTIFICATE/g)).toHaveLength(1)
+    expect(clientFile(site, 'ca.crt').match(/BEGIN CERTIFICATE/g)).toHaveLength(1)
     expect(notesOf(third)).toContain('trust both CAs until you give them')
-    await expectNothingUnfinished(elsewhere)
+    await expectNothingUnfinished(site)
 
-    const overdue = await elsewhere.run([...begin, '--continue'])
+    const overdue = await site.run([...begin, '--continue'])
     expect(overdue.code, overdue.stdout).toBe(0)
     expect(notesOf(overdue)).toMatch(/no CA rotation is unfinished: members trust only "/)
     expect(summaryOf(overdue)).toMatchObject({ changed: [], restarted: [] })
 
-    const late = await site.run([...begin, '--continue'])
+    const late = await older.run([...begin, '--continue'])
     expect(late.code, late.stdout).toBe(3)
     expect(problemText(late)).toMatch(/is an older copy/)
-    rmSync(site.folder, { recursive: true })
-    copyFolder(elsewhere.folder, site.folder)
-    elsewhere.remove()
   },
 )
 
@@ -139,6 +153,22 @@ test('a repetition of a completed rotation creates no second CA', async () => {
   expect(run.code, run.stdout).toBe(0)
   expect(notesOf(run)).toMatch(/younger than an hour/)
   expect((await storeOf(site)).authorities).toEqual(before.authorities)
+})
+
+test('a record that only a host has, and that no local file confirms, is refused', async () => {
+  site = await nextJob(site)
+  const { generation, revision } = await storeOf(site)
+  const ended = JSON.parse(recordAtPause) as object
+  for (const record of [ended, { ...ended, args: { from: generation, direction: 'forward' } }]) {
+    await hostOutput('node1', `cat >${recordOnHost}`, JSON.stringify(record))
+    const before = await footprints(hosts)
+    const run = await site.run([...begin, '--continue', '--yes'])
+    expect([run.code, problemsOf(run)], run.stdout).toMatchObject([3, [{ code: 'operation-claimed' }]])
+    expect(await footprints(hosts)).toEqual(before)
+  }
+  expect((await storeOf(site)).revision).toBe(revision)
+  expect(existsSync(join(site.folder, '.etcd-deploy', 'test.operation.json'))).toBe(false)
+  await hostOutput('node1', `rm ${recordOnHost}`)
 })
 
 async function expectOthersRefused(where: Site): Promise<void> {

@@ -9,7 +9,7 @@ import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/
 import { clientsOf } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { eventsOf, summaryOf, problemText } from '../support/run-events.ts'
-import { newSite, type Site } from '../support/site.ts'
+import { newSite, nextJob, type Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
 const otherVersions = ['3.3.25', '3.5.16', '3.7.4']
@@ -97,21 +97,26 @@ describe.each(cases(['3.6.17'], otherVersions))('etcd %s', (version) => {
     expect(await footprints(hosts)).toEqual(before)
   })
 
-  test('--continue: clients with https lose nothing, and http is rejected', { timeout: 300_000 }, async () => {
-    const recorder = await startRecorder(await clientsOf(site))
-    const run = await site.run(['tls enable', '--continue'], { timeoutMs: 280_000 })
-    const report = await recorder.stop()
-    expect(run.code, run.stdout + run.stderr).toBe(0)
-    expectUnharmed(report)
-    for (const host of hosts) {
-      expect(await listens(host, 'ETCD_LISTEN_CLIENT_URLS')).not.toContainEqual(expect.stringMatching(/^http:/))
-      expect((await onHost(host, plainGet)).code).not.toBe(0)
-    }
-    expect(await hostOutput('node1', 'etcdctl endpoint health --cluster 2>&1')).toContain('https://')
-    const after = await site.run('up')
-    expect(summaryOf(after)).toMatchObject({ changed: [], restarted: [] })
-    expect((await site.run(['tls enable', '--continue'])).code).toBe(0)
-  })
+  test(
+    '--continue in a new job: clients with https lose nothing, and http is rejected',
+    { timeout: 300_000 },
+    async () => {
+      site = await nextJob(site)
+      const recorder = await startRecorder(await clientsOf(site))
+      const run = await site.run(['tls enable', '--continue'], { timeoutMs: 280_000 })
+      const report = await recorder.stop()
+      expect(run.code, run.stdout + run.stderr).toBe(0)
+      expectUnharmed(report)
+      for (const host of hosts) {
+        expect(await listens(host, 'ETCD_LISTEN_CLIENT_URLS')).not.toContainEqual(expect.stringMatching(/^http:/))
+        expect((await onHost(host, plainGet)).code).not.toBe(0)
+      }
+      expect(await hostOutput('node1', 'etcdctl endpoint health --cluster 2>&1')).toContain('https://')
+      const after = await site.run('up')
+      expect(summaryOf(after)).toMatchObject({ changed: [], restarted: [] })
+      expect((await site.run(['tls enable', '--continue'])).code).toBe(0)
+    },
+  )
 })
 
 const plainGet = 'ETCDCTL_API=3 /opt/etcd/bin/etcdctl --endpoints http://127.0.0.1:2379 --command-timeout=3s get x'

@@ -54,16 +54,17 @@ test('finishes a change of a port with the command that status prints', long, as
 test('runs only the command that its user types', long, async () => {
   const words = ['--on', 'node2', '--sudo', '--', 'touch', '/run/typed']
   await interrupt(['exec', '--rolling', ...words])
-  await expectClaimed(['exec', '--rolling', '--continue', '--yes'])
+  await expectClaimed(['exec', '--rolling', '--continue', '--yes'], 'operation-unfinished')
   await expectDone(site.run(['exec', '--rolling', ...words]))
   await hostOutput('node2', 'test -e /run/typed')
 })
 
-test('shows the pause of a CA rotation itself, and goes back to the CA in pki/', long, async () => {
+test('rolls a CA rotation back only if its user says so, and then to the CA in pki/', long, async () => {
   await expectDone(site.run(['rotate-certs', '--ca', '--no-snapshot']))
   rmSync(localRecord())
-  await plant(three, () => ({ from: 2 }))
+  await plant(three, () => ({ direction: 'back' }))
   await expectClaimed(['rotate-certs', '--ca', '--continue', '--yes'])
+  await plant(three, () => ({ from: 2, direction: 'forward' }))
   const again = await site.run(['rotate-certs', '--ca'])
   expect(eventsOf(again, 'pause'), eventText(again)).toHaveLength(1)
   expect(JSON.parse(readFileSync(localRecord(), 'utf8'))).toMatchObject({ args: { from: 1 } })
@@ -113,10 +114,10 @@ async function plant(hosts: NodeName[], more: (args: Record<string, unknown>) =>
   for (const host of hosts) await hostOutput(host, `cat >${recordOnHost}`, JSON.stringify(planted))
 }
 
-async function expectClaimed(command: string[]): Promise<void> {
+async function expectClaimed(command: string[], code = 'operation-claimed'): Promise<void> {
   const run = await site.run(command)
   expect(run.code, eventText(run)).toBe(3)
-  expect(run.stdout).toContain('"code":"operation-claimed"')
+  expect(run.stdout).toContain(`"code":"${code}"`)
   expect(existsSync(localRecord())).toBe(false)
 }
 

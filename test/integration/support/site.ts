@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
@@ -81,6 +81,15 @@ export async function newSite({
     remove: () => rmSync(folder, { recursive: true, force: true }),
   }
   site.edit({})
+  return site
+}
+
+/** A job in CI: a new directory that has only the inventory and `pki/` of the previous one, which is removed. */
+export async function nextJob(previous: Site): Promise<Site> {
+  const site = await newSite({ ...previous.inventory, nodes: Object.keys(previous.inventory.nodes) as NodeName[] })
+  copyFileSync(previous.file, site.file)
+  if (existsSync(previous.pki)) execFileSync('cp', ['-a', previous.pki, site.pki])
+  previous.remove()
   return site
 }
 

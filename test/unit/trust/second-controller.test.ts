@@ -165,7 +165,7 @@ test.each([
   expect(existsSync(localRecord())).toBe(false)
   writeInventory(inventory([1, 2]))
   expect(await execRolling([], { ...yes(), continue: true })).toBe(3)
-  expect(printed).toContain('operation-claimed')
+  expect(printed).toContain('"code":"operation-unfinished"')
   expect(printed).not.toContain(marker)
 })
 
@@ -198,8 +198,6 @@ test.each<[string, string, () => object, () => Promise<number>]>([
   ],
   ['tls enable', '--continue', () => ({ mode: 'server' }), () => tlsEnable({ ...yes(), continue: true, pause: false })],
   ['tls enable', 'another mode', () => ({ mode: 'server' }), () => tlsEnable(yes())],
-  ['exec --rolling', '--continue', () => job, () => execRolling([], { ...yes(), continue: true })],
-  ['exec --rolling', 'other words', () => job, () => execRolling(['echo'], { ...yes(), sudo: true })],
   ['recover', 'no --gone', () => ({ clusterId: 'cc', gone: [node3()] }), () => recover(yes())],
   ['recover', 'no --from', () => ({ clusterId: 'bb', source: { label: 'node1', revision: 1 } }), () => recover(yes())],
   [
@@ -217,6 +215,15 @@ test.each<[string, string, () => object, () => Promise<number>]>([
   expect(printed).toContain('"code":"operation-claimed"')
   expect(readFileSync(file, 'utf8')).toContain("version: '3.6.17'")
   expect(existsSync(localRecord())).toBe(false)
+})
+
+test.each([
+  ['--continue', () => execRolling([], { ...yes(), continue: true })],
+  ['other words', () => execRolling(['echo'], { ...yes(), sudo: true })],
+])('exec --rolling --yes with %s refuses a claim with the code of 1.0.0', async (_, run) => {
+  plant('exec --rolling', job)
+  expect([await run(), fake.done, existsSync(localRecord())], printed).toEqual([3, [], false])
+  expect(printed).toContain('"code":"operation-unfinished"')
 })
 
 test('a claim that a recovery has begun does not end a cluster that serves', async () => {

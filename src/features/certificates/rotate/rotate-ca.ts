@@ -23,6 +23,7 @@ import { runOperation, type BeforeRun, type Plan } from '#session/operation/run.
 import type { Session } from '#session/session.ts'
 import { refuseMismatch } from '#session/stages/preflight-run.ts'
 import { runStages } from '#session/stages/run-stages.ts'
+import { announcedPause, hasCurrentBundle } from '../announced-pause.ts'
 import { exportForClients, renewHandedOut } from '../export-at-pause.ts'
 import { PauseDeliveries } from '../pause-deliveries.ts'
 import {
@@ -59,16 +60,24 @@ export async function rotateCaOf(session: Session, options: RotateOptions): Prom
 }
 
 /** Takes the CA for `--abort` from `pki/`, because a host could name a CA that was replaced after its key leaked. */
-function confirmRotation(store: PkiStore, { args }: OperationRecord, options: RotateOptions): Verdict {
+function confirmRotation(store: PkiStore, claim: OperationRecord, options: RotateOptions): Verdict {
+  const { args } = claim
   // In the last stage, `pki/` trusts only the new CA. The host's `from` is then safe to use: it only identifies the
   // stage, and no command can roll back to that CA.
   const isLastStage =
     store.next === undefined &&
     store.authorities.some(({ generation }) => generation === args['from'] && generation < store.generation)
   const knowsTarget = store.next !== undefined || isLastStage || args['to'] === undefined || args['to'] === options.to
-  const isRepeated =
-    options.abort === true || (options.continue !== true && args['direction'] !== 'back' && knowsTarget)
-  return confirmedIf(isRepeated, { args: { from: isLastStage ? args['from'] : beganAt(store, undefined) } })
+  const isUnfinished = store.next !== undefined || (isLastStage && !hasCurrentBundle(store))
+  const { told, args: announced } = announcedPause(store, claim)
+  // A rollback never turns forward again.
+  const isRollback = announced?.['direction'] === 'back'
+  const isForward = args['direction'] !== 'back' && (options.continue === true ? isUnfinished : knowsTarget)
+  const from = isLastStage ? args['from'] : beganAt(store, undefined)
+  return confirmedIf(options.abort === true || isRollback || isForward, {
+    args: { from, ...(isRollback && { direction: 'back' }) },
+    told,
+  })
 }
 
 async function decide(

@@ -9,12 +9,13 @@ import { memberList } from '#observe/members.ts'
 import { hostsOf } from '#observe/new-nodes.ts'
 import { sharedCaProblems } from '#preflight/certificates/signer.ts'
 import { confirmRestarts } from '#session/confirm.ts'
-import { confirmedIf } from '#session/operation/claims.ts'
+import { confirmedIf, type Verdict } from '#session/operation/claims.ts'
 import { beginOperation } from '#session/operation/record.ts'
 import { runOperation, type BeforeRun, type OperationOptions, type Plan } from '#session/operation/run.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
+import { announcedPause } from '../announced-pause.ts'
 import { exportForClients } from '../export-at-pause.ts'
 import { PauseDeliveries } from '../pause-deliveries.ts'
 import { proveCertificates } from '../verify.ts'
@@ -31,15 +32,24 @@ export function tlsEnable(options: TlsEnableOptions): Promise<ExitCode> {
   return withSession({ command: operationName }, options, (session) =>
     runOperation(session, options, {
       name: operationName,
-      confirmClaim: ({ args }) => {
-        const isRepeated = options.continue !== true && modeOf(session.cluster, undefined, options) === args['mode']
-        return confirmedIf(options.abort === true || isRepeated, { finish: finishOf() })
-      },
+      confirmClaim: (claim) => confirmMode(session, claim, options),
       cancellation: { undo: () => undo(session) },
       observe: () => observeHosts(session),
       decide: (found) => decide(session, options, found),
     }),
   )
+}
+
+/** `--continue` names no mode, so the inventory or `pki/` must have it. */
+async function confirmMode(
+  { cluster, state }: Session,
+  claim: OperationRecord,
+  options: TlsEnableOptions,
+): Promise<Verdict> {
+  const { told, args: announced } = announcedPause(await state.openPki(), claim)
+  const isNamed = cluster.tls.mode !== 'off' || options.continue !== true
+  const mode = announced?.['mode'] ?? (isNamed ? modeOf(cluster, undefined, options) : undefined)
+  return confirmedIf(options.abort === true || mode === claim.args['mode'], { finish: finishOf(), told })
 }
 
 /** No member uses TLS yet, so only the inventory must change back to `tls.mode: 'off'`. */
