@@ -16,7 +16,8 @@ export interface CommandTraits {
   connectMs?: number
   /**
    * Whether a changed or revoked host key stops the command. If not, that host is only unreachable. By default, such a
-   * key stops the kind `changes`, because repairs and renewals must work without one host.
+   * key stops the kind `changes`, because repairs and renewals must work without one host. So must a change that
+   * needs only one member, or most hosts.
    */
   stopsAtWrongKey?: boolean
   /** Its user is working on the inventory, so it prints the warnings about that file. */

@@ -128,9 +128,9 @@ export function unreachable(connections: ReadonlyMap<string, Connection>): strin
 }
 
 /** Some commands continue without an unreachable host. A host with a wrong key must not pass for one. */
-export function wrongKeys(connections: ReadonlyMap<string, Connection>, on?: ReadonlySet<NodeName>): Error | undefined {
-  const errors = [...connections].flatMap(([name, each]) =>
-    each.kind === 'unreachable' && each.error instanceof HostKeyWrong && on?.has(name) !== false ? [each.error] : [],
+export function wrongKeys(connections: ReadonlyMap<string, Connection>): Error | undefined {
+  const errors = [...connections.values()].flatMap((each) =>
+    each.kind === 'unreachable' && each.error instanceof HostKeyWrong ? [each.error] : [],
   )
   return errors.length > 0 ? combineErrors(errors, `${errors.length} hosts have a changed or revoked key`) : undefined
 }

@@ -60,6 +60,8 @@ export interface EventSessionOptions extends Reaching {
   printsHostOutput?: true
   /** Treats every question as if there were no terminal. */
   isUnattended?: true
+  /** Hosts that the user has told the command to ignore, so that their keys do not matter. */
+  without?: ReadonlySet<NodeName>
 }
 
 /** Connects to the hosts, reports the command's events, and ends with a summary. It never throws. */
@@ -70,6 +72,7 @@ export async function withSession(
     silentUnlessChanging = false,
     printsHostOutput,
     isUnattended,
+    without,
     ...reaching
   }: EventSessionOptions,
   options: ChangeOptions,
@@ -115,7 +118,8 @@ export async function withSession(
   }
   const onConnections = (open: Map<string, Connection>): void => void (connections = open)
   const run = async ({ cluster, state, on, connecting, connected }: Opened): Promise<ExitCode> => {
-    const refusal = stopsAtWrongKey ? wrongKeys(connections, on) : undefined
+    const needed = [...connections].filter(([name]) => on?.has(name) !== false && without?.has(name) !== true)
+    const refusal = stopsAtWrongKey ? wrongKeys(new Map(needed)) : undefined
     if (refusal !== undefined) {
       // A newer state may say that the member has left this address, which another machine has now.
       await fetchSharedState({ ...connecting, cluster, state, connections }, command)

@@ -11,15 +11,7 @@ import { isNotPaused, type Move } from '../move.ts'
 import type { Turn } from '../turn.ts'
 import { memberHosts, reinstall, releases } from '../world.ts'
 
-const stoppedByHostKey = [
-  ['up'],
-  ['restart'],
-  ['stop'],
-  ['auth', 'rotate-key'],
-  ['space', '--reclaim'],
-  ['auth', 'disable'],
-  ['down'],
-]
+const stoppedByHostKey = [['up'], ['restart'], ['stop'], ['auth', 'rotate-key'], ['space', '--reclaim'], ['down']]
 
 export const clusterMoves: readonly Move[] = [
   {

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 
 import { afterEach, expect, test, vi } from 'vitest'
 
+import { down } from '#features/cluster/down/command.ts'
 import { withSession } from '#session/session.ts'
 import { hostKey, sshServer } from '../../unit/host/ssh-server.ts'
 
@@ -13,11 +14,11 @@ afterEach(() => {
   vi.unstubAllEnvs()
 })
 
-test.each(['changed', 'revoked'])('a %s host key stops a change, but no repair or renewal', async (fate) => {
+test.each(['changed', 'revoked'])('a %s host key stops only changes that need the host', async (fate) => {
   const folder = mkdtempSync(join(tmpdir(), 'wrong-host-key-'))
   vi.stubEnv('XDG_STATE_HOME', folder)
   vi.stubEnv('SSH_PASSWORD', 'sesame')
-  vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
   const nodeAt = async (address: string) => ({
     address,
     ssh: { port: (await sshServer({ key: hostKey(), address })).target.port },
@@ -34,9 +35,15 @@ test.each(['changed', 'revoked'])('a %s host key stops a change, but no repair o
   const [first = '', second = ''] = readFileSync(knownHosts, 'utf8').trim().split('\n').toSorted()
   const wrong = fate === 'revoked' ? `@revoked ${second}` : first.replace(/^\S+/, second.split(' ')[0] ?? '')
   writeFileSync(knownHosts, `${first}\n${wrong}\n`)
-  for (const command of ['space --reclaim', 'keys restore', 'auth disable', 'stop'])
-    expect(await exitCodeOf(command), command).toBe(3)
+  for (const command of ['space --reclaim', 'down', 'stop']) expect(await exitCodeOf(command), command).toBe(3)
   for (const command of ['start', 'maintain', 'member remove', 'member replace', 'change-ip'])
     expect(await exitCodeOf(command), command).toBe(0)
+  for (const command of ['keys restore', 'auth disable', 'state passphrase', 'state resolve'])
+    expect(await exitCodeOf(command), command).toBe(0)
   expect(await exitCodeOf('up', { on: 'node1' })).toBe(0)
+
+  // A reachable host in --without is the first thing that down itself refuses, with exit code 2.
+  const downWithout = (without: string): Promise<number> => down({ inventory, json: true, without })
+  expect([await downWithout('node1'), await downWithout('node1, node2')]).toEqual([3, 2])
+  expect(write).toHaveBeenCalledWith(expect.stringContaining('--without node1: this host is reachable'))
 })

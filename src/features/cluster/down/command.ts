@@ -42,7 +42,8 @@ export interface DownOptions extends ChangeOptions {
 }
 
 export function down(options: DownOptions): Promise<ExitCode> {
-  return withSession({ command: 'down' }, options, async (session) => {
+  const without = new Set(options.without?.split(',').map((name) => name.trim()))
+  return withSession({ command: 'down', without }, options, async (session) => {
     const purge = options.purge === true
     const { cluster, emit } = session
     const recorded = await session.state.record.read()
@@ -51,7 +52,6 @@ export function down(options: DownOptions): Promise<ExitCode> {
     const clusterId = store?.records.formed?.clusterId
     if (store?.records.formed !== undefined) refuseUnwritable(store.folder, 'the end of the cluster')
     if (recorded !== undefined) session.state.record.refuseUnwritable('the end of the unfinished operation')
-    const without = new Set(options.without?.split(',').map((name) => name.trim()))
     refuseReachable(session, without)
     const before = await observeHosts(session)
     // Check for hosts of another cluster first, because the next checks assume that all members belong to this one.
