@@ -20,13 +20,18 @@ const schema = z.array(z.object({ user: z.string(), hash: z.string(), by: z.stri
 /** The salted hashes of all passwords that were set, oldest first. It outlives a restore and the deletion of a user. */
 const history = storedFile('password-history.json', schema)
 
+/** The oldest first. */
+export function passwordsOf(store: PkiFolder | undefined, user: string): (Replacement & { hash: string })[] {
+  return (history.read(store) ?? []).filter((each) => each.user === user)
+}
+
 /** Returns undefined for the newest password of the user, and for one that it has never had. */
 export async function replacementOf(
   store: PkiFolder | undefined,
   user: string,
   password: Secret,
 ): Promise<Replacement | undefined> {
-  const own = (history.read(store) ?? []).filter((each) => each.user === user)
+  const own = passwordsOf(store, user)
   if (own.length < 2) return undefined
   const salts = new Set(own.map(({ hash }) => saltOf(hash)))
   const hashes = await Promise.all([...salts].map((salt) => hashOf(password, salt)))

@@ -56,6 +56,13 @@ export async function appliedCluster(
   }
 }
 
+/** Whether the inventory that was applied last has `auth`. */
+export async function appliedAuth(store: PkiStore): Promise<'set' | 'none' | 'unknown'> {
+  const file = await readApplied(store)
+  if (file === undefined) return 'unknown'
+  return file.cluster.auth === undefined ? 'none' : 'set'
+}
+
 /** Whether two inventories differ at most in how their controllers reach the hosts and find secrets. */
 export function describeSame(one: Described, other: Described): boolean {
   return isSame(described(one), described(other))

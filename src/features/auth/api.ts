@@ -2,7 +2,14 @@
 export { clientLogin, type ClientLogin } from './client-login.ts'
 export { changeLines } from './restored/changes.ts'
 export { withUnreadHashes } from './restored/hashes.ts'
-export { keepPasswords, passwordProblems, restoredUsers, type RestoredUsers } from './restored/users.ts'
+export {
+  keepPasswords,
+  noteRestoredAuth,
+  passwordProblems,
+  restoredUsers,
+  wasRecordedOff,
+  type RestoredUsers,
+} from './restored/users.ts'
 export { replacedPasswords } from './status/read.ts'
 export type { AuthStatus } from './status/section.ts'
 export { authOptionsOf } from './users/inventory-value.ts'

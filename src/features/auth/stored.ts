@@ -24,7 +24,12 @@ export const storedState = storedFile(
      * The revision of the users after the last change with authentication on. A member with a lower one is outdated.
      */
     lastChange: z.object({ clusterId: z.string().regex(/^\d*$/), revision: z.number() }).optional(),
-    /** The salted hashes of the passwords that were set. A hash is empty while its password is being changed. */
-    passwords: z.array(z.object({ user: z.string(), hash: z.string() })).optional(),
+    /** Whether authentication was on when it was last read or switched. An older release that writes drops this key. */
+    isOn: z.boolean().optional(),
+    /**
+     * The salted hashes of the passwords that were set. A hash is empty while its password is being changed. From
+     * `revision` on, the users of the cluster have this password.
+     */
+    passwords: z.array(z.object({ user: z.string(), hash: z.string(), revision: z.number().optional() })).optional(),
   }),
 )

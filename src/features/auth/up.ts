@@ -10,6 +10,7 @@ import type { ChangeOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
 import type { FollowUp } from '#session/stages/follow-up.ts'
 import { clusterToken, forgetNewCluster, isNewCluster, noteNewCluster } from './new-cluster.ts'
+import { noteAuthState } from './note-state.ts'
 import { declaredClients, warnOfLockedOut } from './switch/locked-out.ts'
 import { tokenAdditions } from './tokens/token-key.ts'
 import { warnOfOldTokens } from './tokens/warnings.ts'
@@ -72,6 +73,10 @@ async function apply(auth: Auth, session: Session, options: ChangeOptions, obser
   const comparison = await compare(auth, await readAuthOn(session, node), store, askingReader(session))
   const { found, unusable } = comparison
   const turnsOn = isNew && !found.isOn
+  // A run without changes also works with a read-only `pki/`.
+  await noteAuthState(store, found).catch((error: unknown) => {
+    if (!(error instanceof DeployError)) throw error
+  })
   // Without the password of root, etcd-deploy may lock itself out.
   if (turnsOn) refuseUnusable(unusable)
   const { allowed, refusals } = await askForConsent(auth, session, comparison)

@@ -16,6 +16,11 @@ test.for(['3.3.25', '3.4.23', '3.5.36', '3.7.4'])(
     await expectDone(site.run(['snapshot save', file]))
     const users = { db: { roles: ['db', 'app'], password: { env: 'DB_PASSWORD' } } }
     site.edit({ auth: { roles: { db: { readWrite: ['/service/', '/app/'] }, app: {} }, users } })
+    // pki/ does not know of this, but the data that down leaves does.
+    await hostOutput(
+      'node1',
+      'etcdctl user add root:unused && etcdctl user grant-role root root && etcdctl auth enable',
+    )
     await expectDone(site.run(['down', '--yes']))
     await expectDone(site.run(['snapshot restore', file], { env: { DB_PASSWORD: 'nëw' } }))
 

@@ -16,6 +16,8 @@ export interface UserSources {
   present: AuthStore | undefined
   /** Whether the replaced cluster had authentication on, which may be known without its users. */
   wasOn: boolean | undefined
+  /** The users in the data that `down` has left on the hosts. They only confirm passwords. */
+  ended?: AuthStore | undefined
 }
 
 export interface Knowledge extends UserSources {
@@ -23,6 +25,8 @@ export interface Knowledge extends UserSources {
   passwords: Passwords
   /** The passwords of root on the hosts, without replaced ones. Undefined if a certificate is the login. */
   kept: readonly Secret[] | undefined
+  /** The users whose password in the data is known to be the present one. */
+  current?: ReadonlySet<string>
 }
 
 export interface Decision {
@@ -33,7 +37,7 @@ export interface Decision {
 
 /**
  * Decides the users of a restored cluster. They are those of the replaced cluster. If that is unknown, the
- * inventory alone decides, because any user or password in the data may be outdated.
+ * inventory decides, because any user or password in the data may be outdated.
  */
 export async function decideUsers(known: Knowledge): Promise<Decision> {
   const { data, present, auth } = known
@@ -50,7 +54,9 @@ export async function decideUsers(known: Knowledge): Promise<Decision> {
     for (const [name, role] of Object.entries(auth.roles)) roles.set(name, permissionsOf(role))
     for (const [name, user] of usersWithRoot(auth)) {
       const before = users.get(name)
-      const hash = before?.hash || (await hashFor(secretOf(known.passwords, name), data.users.get(name)))
+      const stored = data.users.get(name)
+      const current = known.current?.has(name) === true ? stored?.hash : undefined
+      const hash = before?.hash || (await hashFor(secretOf(known.passwords, name), stored)) || (current ?? '')
       users.set(name, { ...(hash === '' && before), hash, roles: user.roles })
     }
   }

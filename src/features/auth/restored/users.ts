@@ -13,11 +13,13 @@ import type { PkiStore } from '#pki/store.ts'
 import type { Session } from '#session/session.ts'
 import { withLocks } from '#session/with-locks.ts'
 import { keepOnHosts } from '../keep-on-hosts.ts'
+import { noteAuthState } from '../note-state.ts'
 import { silentReader } from '../status/read.ts'
 import { storedState } from '../stored.ts'
 import { comparePasswords, isTyped, notePassword, type Password, type Passwords } from '../users/passwords.ts'
 import { decideUsers, secretOf, type Decision, type Knowledge, type UserSources } from './decide.ts'
 import { matches, unread } from './hashes.ts'
+import { currentPasswords, isRecordedOff } from './recorded.ts'
 
 export type RestoredUsers = Knowledge & Decision
 
@@ -38,9 +40,20 @@ export async function restoredUsers(
   const notFetched = session.sharing?.notFetched
   // Without the newest state, any password of this controller may be a replaced one.
   const read: RevealSecret = notFetched ? () => Promise.reject(notFetched) : asks ? reveal : silentReader()
-  const passwords = auth ? await passwordsAtHand(auth, store, found.data, read) : new Map()
-  const known: Knowledge = { ...sources, auth, passwords, kept }
+  const passwords: Passwords = auth ? await passwordsAtHand(auth, store, found.data, read) : new Map()
+  const current = currentPasswords(notFetched ? undefined : store, sources, passwords)
+  const known: Knowledge = { ...sources, auth, passwords, kept, current }
   return { ...known, ...(await decideUsers(known)) }
+}
+
+/** Whether `pki/` is up to date, as far as the controller knows, and says that authentication was off. */
+export async function wasRecordedOff(session: Session): Promise<boolean> {
+  return session.sharing?.notFetched === undefined && isRecordedOff(await readableStore(session))
+}
+
+/** Records whether the restored cluster has authentication on, for the next restore. */
+export async function noteRestoredAuth(session: Session, isOn: boolean): Promise<void> {
+  if (isOn || session.cluster.auth !== undefined) await noteAuthState(await readableStore(session), { isOn })
 }
 
 /** Gives `pki/` and the hosts the passwords that the data is about to get. */
@@ -52,6 +65,7 @@ export async function keepPasswords(session: Session, restored: RestoredUsers): 
     const store = await readableStore(session)
     if (store !== undefined) await notePassword(store, name, secret)
   }
+  await noteRestoredAuth(session, users.isOn)
   if (login !== undefined) await withLocks(session, (locked) => keepOnHosts(locked, login.secret))
 }
 

@@ -14,6 +14,7 @@ import { runStages } from '#session/stages/run-stages.ts'
 import { withLocks } from '#session/with-locks.ts'
 import { stage } from '#steps/playbook.ts'
 import { etcdctl } from '#steps/wrappers.ts'
+import { noteAuthState } from '../note-state.ts'
 import { storedState } from '../stored.ts'
 import { warnOfOldTokens } from '../tokens/warnings.ts'
 import { changesOf } from './changes.ts'
@@ -74,8 +75,10 @@ export function applyDifferences(
   const work = async (locked: Session, readingsBefore: ReadonlyMap<string, HostReading>): Promise<Difference[]> => {
     const before = foundIn(node, readingsBefore)
     const differences = decide(before)
-    if (differences.length === 0) return []
     const store = await session.state.openPki()
+    // Record this first, so that no interruption leaves a record that lets a restore open the cluster.
+    if (before.isOn || differences.includes(turnOn)) await noteAuthState(store, { isOn: true })
+    if (differences.length === 0) return []
     session.changed.add(node.name)
     // Report the new passwords before setting them. After an interruption, the next run would see no difference.
     onNewPasswords(
@@ -88,6 +91,7 @@ export function applyDifferences(
       if (failures.length > 0) throw combineErrors(failures, 'the users and roles could not be changed')
       return foundIn(node, readings)
     })
+    await noteAuthState(store, found)
     const { isOn, clusterId, revision } = found
     if (store !== undefined && isOn && revision !== undefined)
       await storedState.write(store, { ...storedState.read(store), lastChange: { clusterId, revision } })

@@ -88,8 +88,12 @@ export async function recordingPasswords<T>(
     final.set(user, await notePassword(store, user, password))
   }
   const record = (hashes: ReadonlyMap<string, string>): Promise<void> => {
-    const passwords = [...hashes].map(([user, hash]) => ({ user, hash }))
-    return storedState.write(store, { ...storedState.read(store), clusterId, passwords })
+    const state = storedState.read(store)
+    const before = state?.clusterId === clusterId ? state.passwords : undefined
+    const passwords = [...hashes].map(
+      ([user, hash]) => before?.find((each) => each.user === user && each.hash === hash) ?? { user, hash },
+    )
+    return storedState.write(store, { ...state, clusterId, passwords })
   }
   await record(during)
   const result = await change()

@@ -35,8 +35,11 @@ export type Restoration = {
   ofCopies?: string | undefined
   /** The user has declined the journal. */
   withoutJournal?: true | undefined
-  /** The databases with the users of the replaced cluster, and whether it had authentication on, if that is known. */
-  oldUsers?: { databases: HostFile[]; wasOn?: boolean | undefined }
+  /**
+   * The databases with the users of the replaced cluster, and whether it had authentication on, if that is known.
+   * `ended`: the databases that `down` has left.
+   */
+  oldUsers?: { databases: HostFile[]; ended?: HostFile[] | undefined; wasOn?: boolean | undefined }
   /** The user wants the users and the authentication that the data has. */
   hasOldAuth?: true | undefined
   /** `pki/` did not exist before. */

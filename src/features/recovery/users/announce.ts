@@ -1,4 +1,5 @@
 import { refusedError, type DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
 import { logsInByCertificate, needsPassword } from '#deployed/login/layout.ts'
 import { refuse } from '#engine/refuse.ts'
 import type { AuthStore } from '#etcd/snapshot/auth-store.ts'
@@ -8,6 +9,7 @@ import {
   passwordProblems,
   readAuthOn,
   restoredUsers,
+  wasRecordedOff,
   withUnreadHashes,
   type RestoredUsers,
 } from '#features/auth/api.ts'
@@ -15,7 +17,7 @@ import { reachedHosts } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
 import { restorationOf, type Restoration } from '../restore/recorded.ts'
 import type { Situation } from '../restore/situation.ts'
-import { databasesOn, newestUsers, unlessFailing, usersIn, type Place } from './read.ts'
+import { databasesOn, endedDatabases, newestUsers, unlessFailing, usersIn, type Place } from './read.ts'
 
 /**
  * Prints how the users of the new cluster will differ from those in its data, which without `place` is that of the
@@ -39,9 +41,14 @@ export async function announceUsers(
   const isStale = stored === undefined || stored.isOn !== served?.isOn || stored.revision < (served.revision ?? 0)
   const present = served !== undefined && isStale ? withUnreadHashes(served) : stored
   const wantsUser = reachedHosts(observed).some(([, { etcd }]) => etcd?.wantsUser === true)
-  const wasOn = present?.isOn ?? (wantsUser || earlier?.wasOn)
-  const answer = { oldUsers: { databases, wasOn } }
   const data = place === undefined ? present : await usersIn(session, place)
+  const isUnknown = present === undefined && cluster.auth !== undefined && recorded.hasOldAuth !== true
+  const left = isUnknown ? (earlier?.ended ?? (await endedDatabases(session, observed))) : []
+  const ended = await unlessFailing(session, newestUsers(session, left))
+  // Authentication may have been turned on with etcdctl since the record in `pki/`.
+  const isOff = isUnknown && data?.isOn === false && ended?.isOn !== true && (await wasRecordedOff(session))
+  const wasOn = present?.isOn ?? (wantsUser || (earlier?.wasOn ?? (isOff ? false : undefined)))
+  const answer = { oldUsers: { databases, wasOn, ...(left.length > 0 && { ended: left }) } }
   if (recorded.hasOldAuth === true) {
     const open = data?.isOn === false ? '; authentication is off, so every client may read and change all keys' : ''
     emit({ type: 'warning', code: 'old-auth', message: `the users, roles and passwords of the data come back${open}` })
@@ -53,7 +60,18 @@ export async function announceUsers(
     if (place !== undefined) refuseUnreadable(session, wasOn)
     return answer
   }
-  const restored = await restoredUsers(session, { data, present: newer(recorded, data, present), wasOn }, clusterId)
+  const restored = await restoredUsers(
+    session,
+    { data, present: newer(recorded, data, present), wasOn, ended },
+    clusterId,
+  )
+  if (isUnknown && !restored.users.isOn)
+    emit({
+      type: 'warning',
+      code: 'auth-off',
+      message: 'authentication stays off, as both the data and the last record in pki/ have it off',
+      next: [`to turn it on afterwards: ${suggest`auth enable`}`],
+    })
   warnOfUsers(session, restored)
   refuse(session, await passwordProblems(restored))
   return answer

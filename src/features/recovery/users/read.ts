@@ -1,11 +1,16 @@
 import { fstatSync } from 'node:fs'
 
 import { DeployError } from '#base/errors.ts'
+import { quorumOf } from '#etcd/quorum.ts'
 import { readAuthStore, type AuthStore } from '#etcd/snapshot/auth-store.ts'
 import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
 import { bytesOf } from '#etcd/snapshot/file-bytes.ts'
 import { glanceAt } from '#etcd/snapshot/snapshot-file.ts'
+import { clockToleranceMs } from '#features/past/api.ts'
 import type { NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { archivedDataOf } from '#observe/data/archived-data.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
 import { findFile, type HostFile } from '../on-hosts/host-file.ts'
 import { readOnHost, type PageReader } from '../on-hosts/read-facts.ts'
@@ -34,6 +39,24 @@ export function usersIn(session: Session, place: Place): Promise<AuthStore | und
 export async function databasesOn(session: Session, hosts: readonly NodeName[]): Promise<HostFile[]> {
   const found = hosts.map((host) => findFile(session, { host, path: databaseOf(session.cluster, host) }))
   return (await Promise.all(found)).filter((file) => file !== undefined)
+}
+
+/** The databases that `down` has renamed at the end of the last cluster. Empty unless most hosts have one. */
+export async function endedDatabases(session: Session, observed: ObservedState): Promise<HostFile[]> {
+  const { cluster, state } = session
+  const records = (await state.openPki())?.records
+  const last = records?.formed === undefined ? records?.closed.at(-1) : undefined
+  if (last === undefined) return []
+  // The name of a directory has whole seconds.
+  const earliestMs = Math.max(Date.parse(last.formedAt) - 1000, Date.parse(last.closedAt) - clockToleranceMs)
+  const found = reachedHosts(observed).flatMap(([host, on]) => {
+    const [folder = ''] = archivedDataOf(clusterOn(cluster, host), on)
+    const time = folder.slice(folder.lastIndexOf('.') + 1).replace(/T(\d\d)(\d\d)/, 'T$1:$2:')
+    return Date.parse(time) >= earliestMs ? [findFile(session, { host, path: `${folder}/snap/db` })] : []
+  })
+  const files = await Promise.all(found.map((file) => unlessFailing(session, file)))
+  const databases = files.filter((file) => file !== undefined)
+  return databases.length >= quorumOf(cluster.nodes.length) ? databases : []
 }
 
 /** The newest users in the databases of one cluster, which may have been renamed. */

@@ -9,9 +9,11 @@ import {
   changeLines,
   keepPasswords,
   memberForAuth,
+  noteRestoredAuth,
   passwordProblems,
   readAuthOn,
   restoredUsers,
+  wasRecordedOff,
   type RestoredUsers,
 } from '#features/auth/api.ts'
 import type { NodeName } from '#inventory/model.ts'
@@ -83,7 +85,8 @@ export async function userProblems(
 ): Promise<Problem[]> {
   const { cluster } = session
   const mustBeOn = restored?.users.isOn ?? recorded.oldUsers?.wasOn ?? cluster.auth !== undefined
-  if (recorded.hasOldAuth === true || !mustBeOn) return []
+  if (recorded.hasOldAuth === true) return []
+  if (!mustBeOn) return restored === undefined ? [] : lostPasswords(restored)
   const member = memberForAuth(cluster, observed)
   const found = member && (await unlessFailing(session, readAuthOn(session, member)))
   if (found?.isOn === false)
@@ -94,8 +97,17 @@ export async function userProblems(
   return warning('auth-not-read', 'the restored users were not checked', `check them: ${suggest`up`}`)
 }
 
+/** Without authentication no client is locked out yet, but `auth enable` cannot bring these passwords back. */
+async function lostPasswords(restored: RestoredUsers): Promise<Problem[]> {
+  const { passwords, data, users } = restored
+  const lost = [...passwords].filter(([name]) => data.users.get(name)?.hash && users.users.get(name)?.hash === '')
+  return passwordProblems({ ...restored, passwords: new Map(lost) })
+}
+
 async function decide(session: Session, recorded: Restoration, place: Place): ReturnType<typeof usersForAll> {
-  const { databases = [], wasOn } = recorded.oldUsers ?? {}
+  const { databases = [], ended: left = [], wasOn } = recorded.oldUsers ?? {}
+  // The data may have authentication on, and the next restore must not leave it off.
+  if (recorded.hasOldAuth === true && (await wasRecordedOff(session))) await noteRestoredAuth(session, true)
   if (recorded.hasOldAuth === true || (wasOn === false && session.cluster.auth === undefined)) return {}
   const [data, last] = await Promise.all([usersIn(session, place), newestUsers(session, databases)])
   if (data === undefined) {
@@ -104,7 +116,8 @@ async function decide(session: Session, recorded: Restoration, place: Place): Re
   }
   // The host with the newest database may have died since the question.
   const present = wasOn === true && last?.isOn === false ? undefined : newer(recorded, data, last)
-  const restored = await restoredUsers(session, { data, present, wasOn }, recorded.clusterId)
+  const ended = await unlessFailing(session, newestUsers(session, left))
+  const restored = await restoredUsers(session, { data, present, wasOn, ended }, recorded.clusterId)
   warnOfUsers(session, restored)
   await keepPasswords(session, restored)
   return { restored, patch: await patchFor(session, place, data, restored.users) }

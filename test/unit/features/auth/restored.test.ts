@@ -36,6 +36,7 @@ test.each<[string, Partial<Knowledge>, boolean, string]>([
   ['it was off', { present: { ...now, isOn: false } }, false, 'db hand root'],
   ['only the data has it on', { data: now, present: old }, true, 'db gone root'],
   ['only the inventory is known', {}, true, 'db root'],
+  ['pki/ and the data say off', { wasOn: false }, false, 'db root'],
   ['only the setting is known', { wasOn: true, auth: undefined }, true, 'db gone root'],
   ['nothing is known', { auth: undefined }, false, 'db gone root'],
 ])('authentication and users if %s', async (_, parts, isOn, names) => {
@@ -47,6 +48,9 @@ test.each<[string, Password, Partial<Knowledge>, string | undefined, string[]]>(
   ['is at hand', given('new'), {}, 'new', []],
   ['is not at hand', missing, {}, undefined, ['user-locked']],
   ['is to be kept, but unknown', { kind: 'keep' }, {}, undefined, ['user-locked']],
+  ['is to be kept, and known to be current', { kind: 'keep' }, { current: new Set(['db']) }, 'old', []],
+  ['is not at hand, but known to be current', missing, { current: new Set(['db']) }, 'old', []],
+  ['is at hand, and newer than that of the data', given('new'), { current: new Set(['db']) }, 'new', []],
   ['is to be kept', { kind: 'keep' }, { present: now }, 'new', ['password-not-checked']],
   ['belongs to a deleted user', given('old'), { present: { ...now, users: new Map() } }, undefined, ['users-differ']],
   ['was removed', { kind: 'none' }, {}, undefined, []],
