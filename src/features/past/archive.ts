@@ -1,11 +1,11 @@
 import { existsSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
 
 import { DeployError } from '#base/errors.ts'
 import type { SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import { journalInFiles, openJournals, saveJournal, type Journal } from '#features/journal/api.ts'
 import type { Session } from '#session/session.ts'
 import type { BackupJson } from './backups/backup-model.ts'
+import { fetchedPath } from './backups/backup-name.ts'
 import { copiedBackups, type Copies } from './backups/copies.ts'
 import { fetchBackup } from './backups/fetch-backup.ts'
 import { readSnapshot } from './read-snapshot.ts'
@@ -38,7 +38,7 @@ export function archiveOnHosts(session: Session, backups: readonly BackupJson[])
       journals = undefined
     },
     async withFile(backup, work) {
-      const file = join(session.state.snapshotFolder(), `${backup.name}.db`)
+      const file = fetchedPath(session, backup)
       if (existsSync(file)) return work(await readSnapshot(session, file))
       try {
         return await work(await readSnapshot(session, await fetchBackup(session, backup, file)))

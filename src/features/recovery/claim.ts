@@ -5,7 +5,8 @@ import { claimRules } from '#observe/claim-rules.ts'
 import type { Values } from '#observe/parse/values.ts'
 import { recoverName } from './operation-names.ts'
 
-const backupName = /^\d{4}-\d\d-\d\dT[\w.:-]{1,200}$/
+const timedName = /^\d{4}-\d\d-\d\dT[\w.:-]{1,200}$/
+const backupName = /^[A-Za-z0-9][\w.:-]{0,210}$/
 
 /**
  * A record that only hosts have may name the chosen data only by its checksum or by its place on a host. Its files on
@@ -28,7 +29,8 @@ interface Chosen {
 /** Returns the backup or node that has the recovery's data, or undefined if only a file on the controller has it. */
 export function sourceWord({ survivors, source, onHost }: Chosen): string | undefined {
   const parts = source?.label.split(/[ ,]/) ?? []
-  return parts.find((word) => backupName.test(word)) ?? onHost?.host ?? parts.find((word) => survivors.includes(word))
+  const backup = parts.find((word, index) => (parts[index - 1] === 'backup' ? backupName : timedName).test(word))
+  return backup ?? onHost?.host ?? parts.find((word) => survivors.includes(word))
 }
 
 function argumentsOf(is: Values, cluster: Cluster) {

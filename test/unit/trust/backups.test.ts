@@ -6,12 +6,15 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 
 import { layoutOf } from '#deployed/layout.ts'
 import type { BackupJson } from '#features/past/backups/backup-model.ts'
+import { backupName, fetchedPath } from '#features/past/backups/backup-name.ts'
 import { copiedBackups, copiesIn } from '#features/past/backups/copies.ts'
 import { parseBackups } from '#features/past/backups/parse-backups.ts'
+import { listingWarnings } from '#features/past/backups/read-backups.ts'
 import { parseStatus } from '#features/recovery/on-hosts/examine-databases.ts'
 import { parseFound } from '#features/recovery/on-hosts/host-file.ts'
 import { isKeptFolder, parseHeader } from '#snapshots/save-script.ts'
 import { cluster } from '../observe/samples.ts'
+import { sampleSession } from '../session/sample-session.ts'
 import { temporaryFolder } from '../steps/local-script.ts'
 
 const of = cluster({ backup: { every: '6h' } })
@@ -29,7 +32,7 @@ function listed(lines: string, path = `ab/${name}`, head = 'free=1\ndatabase=1\n
 function expectNarrow(backup: BackupJson): void {
   const { revision, sizeBytes, keys, drop, restore } = backup
   // File names on the controller, and words of suggested commands.
-  expect(backup.name).toMatch(/^\d[\w.-]{20,120}$/)
+  expect(backup.name).toMatch(/^[A-Za-z\d][\w.-]{0,120}$/)
   expect(backup.clusterId).toMatch(/^[0-9a-f]{1,16}$/)
   // Sizes of downloads, and the revision of a restored cluster.
   for (const number of [revision, sizeBytes, keys ?? 0, drop?.keys ?? 0]) expect(String(number)).toMatch(/^\d{1,15}$/)
@@ -52,9 +55,29 @@ describe('the list of backups on a host', () => {
     ['an impossible date', 'ab/2026-13-01T06-00-00Z-node1'],
     ['an oversized name', `ab/${name}${huge}`],
     ['an oversized cluster ID', `${'a'.repeat(17)}/${name}`],
-  ])('leaves out and counts a file with %s', (_, path) => {
-    expect(listed('', path)).toMatchObject({ backups: [], ignored: 1 })
+  ])('leaves out a file with %s', (_, path) => {
+    const time = path.includes('2026-13') ? '' : 'time=2026-01-01T06:00:00Z'
+    expect(listed(time, path)).toMatchObject({ backups: [], ignored: [expect.any(String)] })
   })
+
+  test('has a renamed backup, which can be named, and replaces no file of the controller', () => {
+    const { backups, ignored } = listed('time=2026-01-01T06:00:00Z', 'ab/before-upgrade')
+    expect([backups, ignored]).toMatchObject([[{ name: 'before-upgrade', revision: 7, suspect: null }], undefined])
+    expect(fetchedPath(sampleSession({ state: { snapshotFolder: () => '/kept' } }), backups[0]!)).toBe(
+      '/kept/2026-01-01T06-00-00Z-before-upgrade.db',
+    )
+    const words = ['before-upgrade', 'before-3.6', `${name}.db`, 'saved.db', 'saved.db.gz', './saved']
+    expect(words.map(backupName)).toEqual(['before-upgrade', 'before-3.6', name, undefined, undefined, undefined])
+  })
+
+  test.each(['', 'time=2026-01-01T06:00:00Z\nrevision=x'])(
+    'names a renamed file without a valid description: %#',
+    (lines) => {
+      const [warning] = listingWarnings([listed(lines, 'ab/before-upgrade')])
+      expect(warning?.error.message).toContain('"ab/before-upgrade.db"')
+      expect(listingWarnings([listed(lines, `ab/x${escape}`)])[0]?.error.message).toMatch(/^\P{Cc}+$/u)
+    },
+  )
 
   const fields = `time from member compared revision compacted keys size tested copied dropped dropped_to kept_until
     suspect failed uncompared alarm restore`.split(/\s+/)

@@ -64,8 +64,8 @@ export interface UnreadHost {
 export interface ListedHost {
   host: string
   backups: BackupJson[]
-  /** The number of files that are left out, because no job gives a backup such a name. */
-  ignored?: number
+  /** The files that are left out, as `CLUSTER-ID/NAME.db`. These texts of the host are not checked. */
+  ignored?: string[]
   /** Undefined if the host could not measure it. */
   disk: BackupDisk | undefined
   /** The causes, if the last run of a unit has failed. */

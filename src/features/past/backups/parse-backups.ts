@@ -2,21 +2,24 @@ import type { Cluster } from '#inventory/model.ts'
 import { clientUrls } from '#inventory/network/urls.ts'
 import { cleanLine } from '#ui/text.ts'
 import type { BackupDisk, BackupJson, ListedHost, RestoreRequest } from './backup-model.ts'
+import { plainName } from './backup-name.ts'
 
 /** Parses the output of list-backups.sh. A host is not trusted, so each value must match its pattern below. */
 export function parseBackups(cluster: Cluster, host: string, output: string, nowMs: number): ListedHost {
   const [head = '', ...descriptions] = `\n${output}`.split(/\n(?=info=)/)
   const facts = new Fields(head)
-  const backups = descriptions.flatMap((description) => {
+  const [backups, ignored]: [BackupJson[], string[]] = [[], []]
+  for (const description of descriptions) {
     const [, clusterId = '', name = ''] =
       /^info=.*\/([^/\n]+)\/([^/\n]+)\.info(?:\n|$)/.exec(description.slice(0, 5000)) ?? []
-    return backupOf(cluster, { host, clusterId, name, description }, nowMs) ?? []
-  })
-  const ignored = descriptions.length - backups.length
+    const backup = backupOf(cluster, { host, clusterId, name, description }, nowMs)
+    if (backup === undefined) ignored.push(`${clusterId}/${name}.db`)
+    else backups.push(backup)
+  }
   return {
     host,
     backups,
-    ...(ignored > 0 && { ignored }),
+    ...(ignored.length > 0 && { ignored }),
     disk: diskOf(facts),
     failed: { backup: facts.sentence('backup') ?? undefined, test: facts.sentence('backup-test') ?? undefined },
   }
@@ -25,8 +28,6 @@ export function parseBackups(cluster: Cluster, host: string, output: string, now
 /** Clocks may differ by this much before a date counts as wrong. catalog.sh has the same limit. */
 export const clockToleranceMs = 15 * 60_000
 
-/** A name becomes the name of a file on the controller, and a word in suggested commands. */
-const namePattern = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ-[\w.-]{1,100}$/
 const clusterIdPattern = /^[0-9a-f]{1,16}$/
 const memberPattern = /^[A-Za-z0-9][\w.-]{0,62}$/
 const urlPattern = /^https?:\/\/[\w.:[\]-]{1,260}$/
@@ -36,16 +37,18 @@ interface Described extends Pick<BackupJson, 'host' | 'clusterId' | 'name'> {
   description: string | undefined
 }
 
-/** Returns undefined if the job cannot have given a backup this name or cluster ID. */
+/** Returns undefined for an unsafe name or cluster ID, and for a renamed backup without a valid description. */
 export function backupOf(cluster: Cluster, described: Described, nowMs: number): BackupJson | undefined {
   const { host, clusterId, name, description } = described
-  const named = timeOf(name.slice(0, 20))
-  if (!namePattern.test(name) || !clusterIdPattern.test(clusterId) || named === null) return undefined
+  // `recover --from` takes the names of both nodes and backups.
+  const isNode = cluster.nodes.some((node) => node.name === name)
+  if (!plainName.test(name) || isNode || !clusterIdPattern.test(clusterId)) return undefined
   const facts = new Fields(description ?? '')
-  const isFuture = (time: string | null): boolean => Date.parse(time ?? '') > nowMs + clockToleranceMs
+  const [named, revision] = [timeOf(name.slice(0, 20)), facts.number('revision')]
   const time = facts.time('time') ?? named
+  if (time === null || (named === null && revision === null)) return undefined
+  const isFuture = (moment: string | null): boolean => Date.parse(moment ?? '') > nowMs + clockToleranceMs
   const from = facts.matching('from', urlPattern) ?? ''
-  const revision = facts.number('revision')
   const suspect =
     facts.sentence('suspect') ??
     (facts.has('failed') ? `it has failed its test: ${facts.sentence('failed')}` : null) ??

@@ -10,6 +10,7 @@ import type { Session } from '#session/session.ts'
 import { cleanLine } from '#ui/text.ts'
 import { countText } from '#ui/units.ts'
 import type { BackupHost, BackupJson, UnreadHost } from './backup-model.ts'
+import { beginsWithTime } from './backup-name.ts'
 import { newestFirst } from './choose-backup.ts'
 import { parseBackups } from './parse-backups.ts'
 
@@ -37,9 +38,9 @@ export async function readBackups(session: Warning): Promise<BackupJson[]> {
   return (await readListing(session)).backups
 }
 
-/** Returns undefined for a path. The names of backups begin with their time. */
-export function backupName(word: string): string | undefined {
-  return /^\d{4}-\d\d-\d\dT[^/]+$/.test(word) ? word.replace(/\.db$/, '') : undefined
+/** An argument that is no file may be the name of a backup, but only if the cluster has backups. */
+export function refuseMissingFile({ backup }: Cluster, name: string): void {
+  if (backup === undefined && !beginsWithTime(name)) throw usageError(`there is no file ${name}`, 'check the path')
 }
 
 export async function findBackup(session: Warning, name: string): Promise<BackupJson> {
@@ -99,8 +100,14 @@ export function listingWarnings(hosts: readonly BackupHost[]): Problem[] {
         ? []
         : warningOn(each.host, { message: `its backups could not be listed: ${each.notListed}`, next })
     if (each.ignored === undefined) return []
-    const message = `the list of its backups leaves out ${countText(each.ignored, 'file')} with another name than CLUSTER-ID/TIME-NODE.db`
-    return warningOn(each.host, { message, next: 'rename such files, or move them out of backup.directory' })
+    const shown = each.ignored.slice(0, 5).map((file) => JSON.stringify(cleanLine(file, 160)))
+    return warningOn(each.host, {
+      message: `the list of its backups leaves out ${countText(each.ignored.length, 'file')}: ${shown.join(', ')}`,
+      next: [
+        "a backup needs a valid .info file, and a name of letters, digits and ._- that is not a node's name",
+        'rename such files, or move them out of backup.directory',
+      ],
+    })
   })
 }
 

@@ -13,8 +13,9 @@ import { snapshotStatus, type ReadOptions } from '#etcd/snapshot/snapshot-status
 import type { Session } from '#session/session.ts'
 import { claimPart } from '#transfer/part-files.ts'
 import type { BackupJson } from '../backups/backup-model.ts'
+import { backupName } from '../backups/backup-name.ts'
 import { fetchBackup } from '../backups/fetch-backup.ts'
-import { backupName, findBackup } from '../backups/read-backups.ts'
+import { findBackup, refuseMissingFile } from '../backups/read-backups.ts'
 import { unpackedSnapshot } from '../backups/unpack.ts'
 import type { Past, Wanted } from './model.ts'
 import { memberIdsIn } from './origin.ts'
@@ -34,6 +35,7 @@ export async function readFrom(session: Session, wanted: From, reading: KeysToSp
     return task(session.emit, { id: 'file', what: `read ${wanted.from}` }, (onProgress) =>
       readFile(wanted, reading, { onProgress, signal: session.signal }),
     )
+  refuseMissingFile(session.cluster, wanted.from)
   const backup = await findBackup(session, wanted.from)
   if (backup.suspect !== null)
     session.emit({ type: 'warning', host: backup.host, message: `${backup.name} is suspect: ${backup.suspect}` })

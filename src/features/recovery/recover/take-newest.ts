@@ -1,10 +1,10 @@
 import { rmSync } from 'node:fs'
-import { join } from 'node:path'
 
 import { DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { refuse } from '#engine/refuse.ts'
 import { servedRevision, snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
+import { fetchedPath } from '#features/past/api.ts'
 import type { NodeName } from '#inventory/model.ts'
 import type { Session } from '#session/session.ts'
 import { withLocks } from '#session/with-locks.ts'
@@ -31,13 +31,14 @@ export async function takeNewest(
   search: Search,
   expected: SnapshotFacts,
 ): Promise<Taken> {
-  const { cluster, state } = session
+  const { cluster } = session
   const onHosts = staysOnHosts(cluster, expected)
-  const { kind, name, label, data } = await withLocks(session, (locked) => choose(locked, found, search, onHosts))
+  const { kind, name, label, data, backup } = await withLocks(session, (locked) =>
+    choose(locked, found, search, onHosts),
+  )
   const revision = revisionOf(data)
   if ('onHost' in data) {
-    const to =
-      kind === 'backup' ? join(state.snapshotFolder(), `${name}.db`) : copyPath(session, search.clusterId, name)
+    const to = kind === 'backup' && backup ? fetchedPath(session, backup) : copyPath(session, search.clusterId, name)
     return { source: { label, revision }, onHost: data.onHost, copy: { of: data.onHost, to } }
   }
   const onHost = staysOnHosts(cluster, data)

@@ -1,9 +1,8 @@
 import { existsSync } from 'node:fs'
-import { join } from 'node:path'
 
 import { servedRevision, type SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import { testBeforeRestore } from '#features/backups/api.ts'
-import { fetchBackup, pathOf, readSnapshot, type BackupJson } from '#features/past/api.ts'
+import { fetchBackup, fetchedPath, pathOf, readSnapshot, type BackupJson } from '#features/past/api.ts'
 import type { Session } from '#session/session.ts'
 import type { HostFile } from '../on-hosts/host-file.ts'
 import { judgeBackup } from '../on-hosts/judge-backup.ts'
@@ -28,8 +27,8 @@ export async function backupData(session: Session, backup: BackupJson): Promise<
 /** Fetches a backup for a restore, and tests it if no test has restored it yet. Returns the path of the file. */
 async function fetchTested(session: Session, backup: BackupJson): Promise<string> {
   const { cluster } = session
-  const { name, host, tested } = backup
-  const file = join(session.state.snapshotFolder(), `${name}.db`)
+  const { host, tested } = backup
+  const file = fetchedPath(session, backup)
   // An earlier run has fetched it, and was interrupted later.
   const local = existsSync(file) ? file : await fetchBackup(session, backup, file)
   if (tested === null) await testBeforeRestore(session, { host, path: pathOf(cluster, backup), local })

@@ -13,6 +13,7 @@ import {
   newestOf,
   readEras,
   readListing,
+  refuseMissingFile,
   refuseUnknown,
   timeOf,
   warnOfOtherEra,
@@ -66,6 +67,7 @@ async function open(session: Session, { copies, name, clusterId }: DataChoice): 
       session.emit({ type: 'warning', message: `${why}, so newer copies may be left out` })
     return archiveIn(session, copies)
   }
+  if (name !== undefined) refuseMissingFile(session.cluster, name)
   const { backups, unread } = await readListing(session)
   const isWanted = (backup: BackupJson): boolean =>
     backup.name === (name ?? backup.name) && backup.clusterId === (clusterId?.toLowerCase() ?? backup.clusterId)
