@@ -83,4 +83,4 @@ export {
   archiveData as setDataAside,
   /** @deprecated `disableMember` */
   disableMember as stopForGood,
-} from '#features/cluster/down/steps.ts'
+} from './host-steps.ts'

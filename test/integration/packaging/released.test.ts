@@ -15,7 +15,7 @@ import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { ageCertificates } from '../maintain/age-certificates.ts'
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
-import { expectDone, eventText } from '../support/run-events.ts'
+import { eventsOf, expectDone, eventText } from '../support/run-events.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
@@ -97,6 +97,17 @@ describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', (
     expect(await startTimes(hosts)).toEqual(before)
   })
 
+  test('the job in the manual for CI has its exit codes', async () => {
+    const codesOf = async (...commands: string[][]): Promise<(number | null)[]> => {
+      const codes = []
+      for (const command of commands) codes.push((await site.run(command)).code)
+      return codes
+    }
+    const plan = ['plan', '--detailed-exitcode']
+    await hostOutput('node2', 'rm /usr/local/bin/etcdctl')
+    expect(await codesOf(plan, ['up', '--yes'], plan, ['status'])).toEqual([4, 0, 0, 0])
+  })
+
   test('every key of --json still exists', async () => {
     const now = await answersOf()
     for (const command of answers) {
@@ -127,11 +138,12 @@ describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', (
     expect((await storeOf(site)).leaf('node1', 'server')?.certificate.dnsNames).not.toContain('not-applied.example')
     site.edit({ tls })
 
-    let run: Run
-    do {
-      run = await site.run(['rotate-certs', '--ca', '--continue'])
-      expect(run.code, eventText(run)).toBe(0)
-    } while (run.events.some(({ type }) => type === 'pause'))
+    // As the manual of each release shows it: two more commands, each in a job of CI that lacks the operation record.
+    for (const pauses of [1, 0]) {
+      rmSync(join(site.folder, '.etcd-deploy'), { recursive: true, force: true })
+      const run = await site.run(['rotate-certs', '--ca', '--continue'])
+      expect([run.code, eventsOf(run, 'pause').length], eventText(run)).toEqual([0, pauses])
+    }
     await expectHealthy('node1')
     expect(JSON.parse((await site.run('status')).stdout)).toMatchObject({ operation: null })
   })

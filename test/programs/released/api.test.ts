@@ -40,7 +40,7 @@ describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', {
     expect(values.filter((name) => !(name in api))).toEqual([])
   })
 
-  test('every type has its fields, and accepts the inventories of that release', async () => {
+  test('every type has its fields, every step the whole desired state, and the types accept the inventories of that release', async () => {
     const types = names.filter((name) => !values.includes(name))
     const ofInventory = exportedNames(join(old.folder, 'src/inventory/define.ts'))
     const lines = [
@@ -55,6 +55,10 @@ describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', {
       ...types
         .filter((name) => ofInventory.includes(name))
         .map((name) => `export const as${name} = (value: Old.${name}): Now.${name} => value`),
+      // A playbook may give its own step the type of an exported one.
+      'type StepOf<T> = T extends (...args: never[]) => infer Result ? Result : T',
+      'type IsNarrow<T> = T extends Now.Step<infer Desired, Now.ObservedState> ? (keyof Now.DesiredState extends keyof Desired ? never : true) : never',
+      ...values.map((name) => `export type Narrow_${name} = None<IsNarrow<StepOf<typeof Now.${name}>>>`),
     ]
     writeFileSync(join(old.folder, 'compare.ts'), lines.join('\n'))
     const compilerOptions = {

@@ -19,7 +19,7 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     .argument('[inventory]', 'inventory file')
     .option('--json', 'print one JSON object')
     .option('--all', 'include replaced certificates')
-    .option('--wide', 'also show the subject, key, start, serial number and names of each')
+    .option('--wide', 'also show the subject, key, start, serial number and names of each, as in a pipe')
     .option('--local', 'list only the certificates in pki/, without connecting to the hosts')
     .option('-v, --verbose', verbose)
     .option('--accept-new-host-keys', acceptNewHostKeys)

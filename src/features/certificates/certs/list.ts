@@ -62,7 +62,8 @@ async function list(
       now,
       colors,
       columns: stdout.columns ?? Infinity,
-      isWide: options.wide === true,
+      isWide: options.wide === true || !stdout.isTTY,
+      isForPerson: stdout.isTTY,
     })
     answer([text, ...lines, ''].join('\n'))
   }
@@ -74,6 +75,8 @@ interface Shown {
   colors: Colors
   columns: number
   isWide: boolean
+  /** Scripts compare the days as a number. */
+  isForPerson: boolean
 }
 
 /** In a pipe, each certificate is one line, for grep. The names come last, as a long list would widen every line. */
@@ -102,12 +105,12 @@ function listText(entries: readonly CertificateEntry[], due: readonly Certificat
   return [table(columns.filter(isShown), cells, { colors, maxWidth: shown.columns }), ...mismatches].join('\n')
 }
 
-function row(entry: CertificateEntry, due: boolean, { now, colors }: Shown): Cell[] {
+function row(entry: CertificateEntry, due: boolean, { now, colors, isForPerson }: Shown): Cell[] {
   const certificate = entry.inPki ?? entry.seen[0]?.certificate
   if (certificate === undefined) return [titleOf(entry), entry.state]
   const { subject, key, notBefore, notAfter, serial, dnsNames, ipAddresses } = certificate
   const days = daysLeft(certificate, now)
-  const left = days < 0 ? 'expired' : days === 0 ? '<1' : String(days)
+  const left = !isForPerson || days > 0 ? String(days) : days === 0 ? '<1' : 'expired'
   return [
     titleOf(entry),
     entry.state,

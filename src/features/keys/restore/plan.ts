@@ -34,8 +34,7 @@ export async function newPlan(
   options: RestoreOptions,
 ): Promise<Plan> {
   const { session, member, prefix, range, root, namespace } = search
-  const aim =
-    target.kind === 'undo' ? ofThisCluster(target.file, member.clusterId) : await checkedPast(search, target, options)
+  const aim = target.kind === 'undo' ? ofThisCluster(target.file, member.clusterId) : await checkedPast(search, target)
   const revision = aim instanceof UndoFile ? undefined : aim.source.revision
   const [preview, remarks]: [Preview, Remarks] = [new Preview(search), { ...nothingLeftOut(), cautions: [] }]
   const header = {
@@ -79,7 +78,7 @@ export function begunText({ header }: UndoFile): string {
   return timeText(Date.parse(header.time))
 }
 
-async function checkedPast(search: KeySearch, target: Target, { prune }: RestoreOptions): Promise<Past> {
+async function checkedPast(search: KeySearch, target: Target): Promise<Past> {
   const { session, member, namespace, args } = search
   const past = await findTarget(search, target)
   if (namespace !== undefined) await refuseMarked(search, namespace, past)
@@ -98,9 +97,8 @@ async function checkedPast(search: KeySearch, target: Target, { prune }: Restore
       `to find the revision before the deletion: ${suggest`keys log ${args}`}`,
     ],
   }
-  // With --prune, the user may want all these keys gone.
-  const prunes = prune === true && namespace === undefined && past.gap === undefined
-  if (!prunes || (await member.kv.range(search.range, { countOnly: true })).count === 0) throw new DeployError(facts)
+  // A prefix may really have been empty. A namespace has at least its own key, and a gap may hide keys.
+  if (namespace !== undefined || past.gap !== undefined) throw new DeployError(facts)
   session.emit({ type: 'warning', ...facts })
   return past
 }

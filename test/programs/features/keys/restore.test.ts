@@ -140,10 +140,16 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     expect([everything.preview.count, everything.remarks.leftOut.leased]).toEqual([3, 2])
   })
 
-  test('a prefix that had no key at the moment is an error', async () => {
+  test('a prefix that had no key at the moment gets a warning, also in a rerun of --prune', async () => {
     const [revision, deletion] = [await put('w/a', 'old'), await deleteKeys(kv, 'w/')]
-    await expect(plan('w/*', { revision: `${revision}` })).rejects.toMatchObject({ code: 'key-not-found', exitCode: 1 })
-    await expect(plan('w/', { revision: `${deletion}`, prune: true })).rejects.toMatchObject({ code: 'key-not-found' })
+    const codes: unknown[] = []
+    const emit: Session['emit'] = (event) => void (event.type === 'warning' && codes.push(event.code))
+    const plans = [
+      await plan('w/*', { revision: `${revision}` }, emit),
+      await plan('w/', { revision: `${deletion}`, prune: true }, emit),
+    ]
+    expect(plans.map(({ preview }) => preview.count)).toEqual([0, 0])
+    expect(codes).toEqual(['key-not-found', 'key-not-found'])
   })
 
   test('keys that a client deletes again are found, also if it is slow or creates them again', async () => {

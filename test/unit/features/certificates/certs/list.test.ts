@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
 
 import { certificateEntries } from '#features/certificates/certs/entries.ts'
 import type { ObservedCertificate } from '#features/certificates/certs/entry.ts'
@@ -183,7 +183,19 @@ describe('certs list', () => {
     expect((await at.certs('list', '--local', '--max-days', 'soon')).code).toBe(2)
   })
 
-  test('without --wide, the table fits in 80 columns', async () => {
+  test('a pipe gets all columns, and the days as a number', async () => {
+    await issue('app', 'client', 1)
+    expect((await at.certs('list', '--local')).stdout).toMatch(/^app client .* CN=app .* [\d-]{10} +0 +[\dA-Fa-f]+ /m)
+  })
+
+  test('on a terminal without --wide, the table fits in 80 columns', async ({ onTestFinished }) => {
+    const { isTTY } = process.stdout
+    vi.stubEnv('NO_COLOR', '1')
+    process.stdout.isTTY = true
+    onTestFinished(() => {
+      process.stdout.isTTY = isTTY
+      vi.unstubAllEnvs()
+    })
     await issue('app', 'client', 20)
     const { stdout } = await at.certs('list', '--local')
     expect(stdout).toMatch(/^app client +current +1 +[\d-]{10} +19$/m)
