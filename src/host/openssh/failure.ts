@@ -20,7 +20,11 @@ export function loginFailure(
 ): DeployError | 'dropped' {
   const { host, port, user } = target
   const code = networkTroubles.find(([pattern]) => pattern.test(log))?.[1]
-  if (code !== undefined) return unreachable(name, host, port, Object.assign(new Error(log), { code }), log)
+  if (code !== undefined) {
+    // ssh names the address that has failed, which may be that of a jump host.
+    const [, failedHost = host, failedPort = port] = /connect to host ([\w.:%-]+) port (\d+):/.exec(log) ?? []
+    return unreachable(name, failedHost, Number(failedPort), Object.assign(new Error(log), { code }), log)
+  }
   if (/host key verification failed|revoked host key/i.test(log)) return hostKeyFailure(name, target, log, asked)
   if (/Permission denied \(|Too many authentication failures/.test(log)) return refusedLogin(name, target, log, asked)
   // A ProxyCommand writes the reason of its failure to stderr

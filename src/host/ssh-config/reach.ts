@@ -36,8 +36,8 @@ async function reachDirectly(name: string, host: string, port: number, signal: A
 /** `output` is the message of another program about this failure. */
 export function unreachable(name: string, host: string, port: number, cause: unknown, output?: string): DeployError {
   const code = cause instanceof Error && 'code' in cause ? String(cause.code) : ''
-  const wording = wordings[code] ?? {
-    message: `cannot be reached (${cause instanceof Error ? cause.message : code})`,
+  const wording = wordingsFor(host, `${host}, port ${port}`)[code] ?? {
+    message: `cannot be reached at ${host}, port ${port} (${cause instanceof Error ? cause.message : code})`,
     next: 'see whether the host is up',
   }
   return new (silences.has(code) ? HostSilent : DeployError)({
@@ -53,32 +53,33 @@ export function unreachable(name: string, host: string, port: number, cause: unk
 
 const silences: ReadonlySet<string> = new Set(['ENOTFOUND', 'EHOSTUNREACH', 'ETIMEDOUT'])
 
-const wordings: Record<string, Headline & { next: string }> = {
+/** Each message names the address, because `status` and warnings print only the message. */
+const wordingsFor = (host: string, place: string): Record<string, Headline & { next: string }> => ({
   ENOTFOUND: {
     code: 'ssh-name-unknown',
-    message: 'the name is not known to DNS',
+    message: `the name is not known to DNS: ${host}`,
     next: 'correct ssh.host (or address) in the inventory, or the DNS',
   },
   EAI_AGAIN: {
-    message: 'the name could not be looked up: no DNS server answered',
+    message: `the name ${host} could not be looked up: no DNS server answered`,
     next: 'see whether DNS works on this machine',
   },
   ECONNREFUSED: {
     code: 'ssh-refused',
-    message: 'the connection was refused: nothing listens on this port',
+    message: `the connection was refused: nothing listens on ${place}`,
     next: 'see whether sshd runs, and whether it uses this port (ssh.port)',
   },
   EHOSTUNREACH: {
-    message: 'no route to the host',
+    message: `no route to the host at ${place}`,
     next: 'see whether the host is up; a host behind a bastion needs ssh.jump',
   },
   ENETUNREACH: {
-    message: 'no route to its network',
+    message: `no route to its network: ${place}`,
     next: 'see whether the network is up; a host behind a bastion needs ssh.jump',
   },
-  ETIMEDOUT: { message: 'no answer', next: 'see whether the host is up and no firewall drops the port' },
+  ETIMEDOUT: { message: `no answer from ${place}`, next: 'see whether the host is up and no firewall drops the port' },
   ECONNRESET: {
-    message: 'the connection was closed immediately',
+    message: `the connection was closed immediately by ${place}`,
     next: 'see whether sshd runs on the host, and its log',
   },
-}
+})

@@ -114,7 +114,7 @@ export function silent(name: string, target: SshTarget, timeoutMs: number, hasAn
   return new (hasAnswered ? DeployError : HostSilent)({
     host: name,
     code: 'ssh-unreachable',
-    message: `no answer within ${timeoutMs / 1000} s`,
+    message: `no answer within ${timeoutMs / 1000} s from ${target.host}, port ${target.port}`,
     tried: `SSH to ${target.user}@${target.host}, port ${target.port}`,
     next: hasAnswered
       ? 'sshd answers, but does not finish the login: see its log, and whether a directory service (LDAP, SSSD) hangs; to wait longer, set ssh.timeouts.connect'

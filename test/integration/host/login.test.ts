@@ -225,7 +225,9 @@ describe('a failed login reports', () => {
     onTestFinished(() => healPorts('node3'))
     await cutPort('node3', 22, 'in')
     const startedMs = performance.now()
-    expect(await refusal(target('node3'), { timeoutMs: 1000 })).toMatchObject({ message: 'no answer within 1 s' })
+    expect(await refusal(target('node3'), { timeoutMs: 1000 })).toMatchObject({
+      message: expect.stringContaining('no answer within 1 s from '),
+    })
     expect(performance.now() - startedMs).toBeLessThan(3000)
   })
 

@@ -307,7 +307,7 @@ exec "$@"
       const { target } = await loopbackSshd()
       const port = await portOf(createServer(() => {}))
       expect(await connect({ ...target, port }, 'node1', options({ timeoutMs: 700 }))).toMatchObject({
-        error: { message: 'no answer within 0.7 s' },
+        error: { message: expect.stringContaining('no answer within 0.7 s from ') },
       })
       await expect.poll(folders, { timeout: 5000 }).toEqual([])
     })

@@ -157,7 +157,7 @@ describe.runIf(hasSshd).each(['ssh2', 'openssh'] as const)('a real sshd, with tr
       expect((await run(await logIn(behind), 'echo in')).blocks[0]?.stdout).toBe('in\n')
       // The ProxyCommand applies only to this user.
       expect(await connect({ ...behind, user: 'nobody-else' }, 'node1', options())).toMatchObject({
-        error: { message: 'the name is not known to DNS' },
+        error: { message: expect.stringContaining('the name is not known to DNS: ') },
       })
     })
 

@@ -126,8 +126,8 @@ describe('a host with two possible addresses', () => {
       message: 'cannot be reached at any of its addresses: 127.0.0.1, 127.0.0.2',
       tried: `SSH to root@127.0.0.1, port ${refusing.port} and root@127.0.0.2, port ${silent.port}`,
       answered: [
-        `root@127.0.0.1, port ${refusing.port}: the connection was refused: nothing listens on this port (ECONNREFUSED)`,
-        `root@127.0.0.2, port ${silent.port}: no answer within 0.4 s`,
+        `root@127.0.0.1, port ${refusing.port}: the connection was refused: nothing listens on 127.0.0.1, port ${refusing.port} (ECONNREFUSED)`,
+        `root@127.0.0.2, port ${silent.port}: no answer within 0.4 s from 127.0.0.2, port ${silent.port}`,
       ].join('\n'),
       next: [expect.stringContaining('sshd runs'), expect.stringContaining('firewall')],
     })
@@ -215,7 +215,7 @@ describe('the key of such a host', () => {
         exitCode: 3,
         message: `the host that answers at [127.0.0.1]:${fresh.port} is not node2: it has another host key`,
         answered: expect.stringMatching(
-          new RegExp(`known_hosts:1 holds [^]* port ${old.port}: no answer within 0.5 s$`),
+          new RegExp(`known_hosts:1 holds [^]* port ${old.port}: no answer within 0.5 s from .*$`),
         ),
       })
     }

@@ -13,12 +13,13 @@ const failure = (log: string, stderr = '', asked = nothingAsked) =>
 
 describe('errors of ssh', () => {
   it.each([
-    ['ssh: Could not resolve hostname x: Name or service not known', 'the name is not known to DNS'],
+    ['ssh: Could not resolve hostname x: Name or service not known', 'the name is not known to DNS: 10.0.0.1'],
     ['ssh: Could not resolve hostname x: Temporary failure in name resolution', 'no DNS server answered'],
-    ['ssh: connect to host 10.0.0.1 port 2222: Connection refused', 'the connection was refused'],
-    ['ssh: connect to host 10.0.0.1 port 2222: No route to host', 'no route to the host'],
+    ['ssh: connect to host 10.0.0.1 port 2222: Connection refused', 'nothing listens on 10.0.0.1, port 2222'],
+    ['ssh: connect to host 10.0.0.19 port 22: Connection refused', 'nothing listens on 10.0.0.19, port 22'],
+    ['ssh: connect to host 10.0.0.1 port 2222: No route to host', 'no route to the host at 10.0.0.1, port 2222'],
     ['ssh: connect to host 10.0.0.1 port 2222: Network is unreachable', 'no route to its network'],
-    ['ssh: connect to host 10.0.0.1 port 2222: Connection timed out', 'no answer'],
+    ['ssh: connect to host 10.0.0.1 port 2222: Connection timed out', 'no answer from 10.0.0.1, port 2222'],
     [
       'ana@10.0.0.1: Permission denied (publickey,password).',
       'SSH login as ana on 10.0.0.1, port 2222, failed: no authentication method succeeded',
