@@ -74,6 +74,8 @@ export async function readInventory(path: string): Promise<Loaded> {
       (observed) => observed.isDirectory(),
       () => false,
     )
+    if (/\.([mc]?[jt]s|json)$/i.test(file) && !isFolder)
+      throw usageError(`${file} has capitals in its extension`, 'rename it, so that the extension is in lower case')
     if (isFolder) throw usageError(`${file} is a directory: name the inventory in it`)
     throw usageError(
       `${file} is not an inventory: a TypeScript, JavaScript or JSON file (.ts, .mts, .js, .mjs, .json)`,

@@ -85,11 +85,10 @@ function rootProblems(inventory: Partly<Inventory>): InventoryProblem[] {
 }
 
 function userProblems({ roles = {}, users = {} }: Partly<AuthOptions>, name: string): InventoryProblem[] {
-  const known = [root, ...Object.keys(roles)]
   const { roles: granted = [], password } = users[name] ?? {}
   const problems = granted.flatMap((role, index): InventoryProblem[] => {
-    if (role === undefined || known.includes(role)) return []
-    const meant = nearest(role, known)
+    if (role === undefined || role === root || Object.hasOwn(roles, role)) return []
+    const meant = nearest(role, [root, ...Object.keys(roles)])
     const reason = `${quoted(role)} is not in auth.roles${meant === undefined ? '' : `; did you mean ${meant}?`}`
     return [{ path: ['auth', 'users', name, 'roles', index], reason }]
   })
@@ -110,13 +109,22 @@ function prefixWarnings({ roles = {} }: Partly<AuthOptions>): string[] {
     const all = accesses.flatMap((access) => granted?.[access] ?? [])
     return [...new Set(all.filter((keys) => typeof keys === 'string'))].map((prefix) => ({ role, prefix }))
   })
+  // In sorted order, the prefixes that a prefix covers follow it directly.
+  const roleLists = Map.groupBy(prefixes, ({ prefix }) => prefix)
+  const sorted = [...roleLists.keys()].toSorted()
+  const positions = new Map(sorted.map((prefix, at) => [prefix, at]))
+  const coveredBy = (prefix: string, role: string): (typeof prefixes)[number] | undefined => {
+    for (let at = (positions.get(prefix) ?? 0) + 1; sorted[at]?.startsWith(prefix) === true; at++) {
+      const other = roleLists.get(sorted[at] ?? '')?.find((each) => each.role !== role)
+      if (other !== undefined) return other
+    }
+    return undefined
+  }
   return prefixes.flatMap(({ role, prefix }) => {
     if (prefix.includes('*'))
       return `${pathText(['auth', 'roles', role])}: etcd has no wildcards, so ${quoted(prefix)} covers only keys that contain this star: write ${quoted(prefix.slice(0, prefix.indexOf('*')))}`
     if (prefix === '' || prefix.endsWith('/')) return []
-    const other = prefixes.find(
-      (each) => each.role !== role && each.prefix !== prefix && each.prefix.startsWith(prefix),
-    )
+    const other = coveredBy(prefix, role)
     if (other === undefined) return []
     return `${pathText(['auth', 'roles', role])}: the prefix ${quoted(prefix)} has no final slash, so it also covers ${quoted(other.prefix)} of the role ${other.role}`
   })

@@ -16,6 +16,15 @@ const token = new RegExp(
  * follow, such as a regular expression, counts as a suspicion.
  */
 export function mayRepeatKeys(source: string): boolean {
+  try {
+    return scan(source)
+  } catch {
+    // A string with millions of escapes overflows the stack of the regular expression.
+    return true
+  }
+}
+
+function scan(source: string): boolean {
   /** For each open brace its keys so far, and undefined for each other bracket. */
   const open: (Set<string> | undefined)[] = []
   /** The keys of the object, if the next token begins one of its entries. */

@@ -48,3 +48,7 @@ test('a copied node in a JSON inventory gets a warning with both lines', async (
   const { warnings } = await loadInventory(undefined, { cwd: folder, connects: false })
   expect(warnings).toEqual([expect.stringContaining('one is set in line 2 and line 3')])
 })
+
+test('a huge string does not break the scan', () => {
+  expect(() => mayRepeatKeys(`export default { a: "${'\\n'.repeat(10_000_000)}" }`)).not.toThrow()
+})
