@@ -9,7 +9,7 @@ export async function readForeignKey(
   pem: Secret,
   { file, passphrase }: { file: string; passphrase: () => Promise<Secret> },
 ): Promise<KeyObject> {
-  const [block] = privateKey.exec(withPlainLines(pem.reveal())) ?? []
+  const block = privateKey.exec(withPlainLines(pem.reveal()))?.[0] ?? encryptedDerAsPem(pem.reveal())
   if (block === undefined) {
     const bytes = Buffer.from(pem.reveal(), 'latin1')
     const key = readDer(bytes)
@@ -29,6 +29,14 @@ export async function readForeignKey(
 
 /** The text around it may be a certificate, curve parameters or `openssl`'s notes. */
 const privateKey = /-----BEGIN ((?:[A-Z0-9]+ )*PRIVATE KEY)-----[^-]+(?:-[^-]+)*?-----END \1-----/
+
+/** An encrypted PKCS#8 key begins with two sequences and an algorithm of PKCS#5 or PKCS#12. */
+function encryptedDerAsPem(bytes: string): string | undefined {
+  const der = Buffer.from(bytes, 'latin1')
+  if (!/^(30([0-7].|81..|82....)){2}06..2a864886f70d01(05|0c01)/.test(der.toString('hex', 0, 32))) return undefined
+  const lines = der.toString('base64').match(/.{1,64}/g) ?? []
+  return ['-----BEGIN ENCRYPTED PRIVATE KEY-----', ...lines, '-----END ENCRYPTED PRIVATE KEY-----'].join('\n')
+}
 
 function readDer(key: Buffer): KeyObject | undefined {
   const types = ['pkcs8', 'pkcs1', 'sec1'] as const

@@ -55,7 +55,7 @@ function certificatesIn(bytes: Buffer, path: string): Certificate[] {
 
 /** Reads the certificates that this CA revoked before its import: they stay revoked. Refuses the list of another CA. */
 export async function readForeignCrl(path: string, ca: Certificate): Promise<Revocation[]> {
-  const crl = readCrl(await bytesOf(path))
+  const crl = readCrl(await bytesOf(path), path)
   if (await crlSignedBy(crl.der, ca)) return crl.revoked
   throw usageError(`${path} is the revocation list of another CA, not of "${ca.subject}"`)
 }

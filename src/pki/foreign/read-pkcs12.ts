@@ -2,7 +2,7 @@ import { createPrivateKey, type KeyObject } from 'node:crypto'
 
 import type { asn1 } from 'node-forge'
 
-import { usageError, type DeployError } from '#base/errors.ts'
+import { usageError } from '#base/errors.ts'
 import type { Secret } from '#base/secret.ts'
 import { readCertificate, type Certificate } from '../certificate.ts'
 import { wrongPassphrase } from '../wrong-passphrase.ts'
@@ -22,20 +22,7 @@ export async function readPkcs12(
 ): Promise<Pkcs12> {
   const { default: forge } = await import('node-forge')
   const der = parse(forge, bytes, file)
-  const secret = await passphrase()
-  const typed = secret.reveal()
-  const utf8 = forge.util.encodeUtf8(typed)
-  // PBES2 takes UTF-8, and the MAC and older algorithms take UTF-16. OpenSSL before 1.1 made its UTF-16 of the bytes of
-  // UTF-8, and node-forge gives PBES2 Latin-1.
-  const forms =
-    utf8 === typed
-      ? [[typed, typed]]
-      : [
-          [typed, utf8],
-          [utf8, utf8],
-          [typed, typed],
-        ]
-  for (const [older = '', pbes2 = ''] of forms) {
+  const open = (older: string, pbes2: string): Pkcs12 | undefined => {
     try {
       return contents(
         forge,
@@ -43,8 +30,18 @@ export async function readPkcs12(
       )
     } catch {
       // The final error has no cause, because nothing about a key may get into a log.
+      return undefined
     }
   }
+  const unprotected = open('', '')
+  if (unprotected !== undefined) return unprotected
+  const secret = await passphrase()
+  const typed = secret.reveal()
+  const utf8 = forge.util.encodeUtf8(typed)
+  // PBES2 takes UTF-8, and the MAC and older algorithms take UTF-16. OpenSSL before 1.1 made its UTF-16 of the bytes of
+  // UTF-8, and node-forge gives PBES2 Latin-1.
+  const opened = open(typed, utf8) ?? (utf8 === typed ? undefined : (open(utf8, utf8) ?? open(typed, typed)))
+  if (opened !== undefined) return opened
   throw wrongPassphrase(secret, `it does not open ${file}, or the encryption of the file is not supported`)
 }
 
@@ -62,10 +59,16 @@ function withPbes2Passphrase<T>(forge: Forge, passphrase: string, read: () => T)
 
 function parse(forge: Forge, bytes: Uint8Array, file: string): asn1.Asn1 {
   try {
-    return forge.asn1.fromDer(Buffer.from(bytes).toString('latin1'))
+    const tree = forge.asn1.fromDer(Buffer.from(bytes).toString('latin1'))
+    // The first element is the version.
+    if ((tree.value[0] as asn1.Asn1).value === '\x03') return tree
   } catch {
-    throw refusal(`${file} is not a PKCS#12 file`)
+    // Reported below.
   }
+  throw usageError(
+    `${file} is not a PKCS#12 file`,
+    'for a certificate and its key in PEM or DER, use --ca-cert and --ca-key',
+  )
 }
 
 function contents(forge: Forge, file: import('node-forge').pkcs12.Pkcs12Pfx): Pkcs12 {
@@ -81,8 +84,4 @@ function contents(forge: Forge, file: import('node-forge').pkcs12.Pkcs12Pfx): Pk
     certificates: bags.filter(({ type }) => type === certBag).map(certificate),
     keys: bags.filter(({ type }) => type === keyBag || type === pkcs8ShroudedKeyBag).map(key),
   }
-}
-
-function refusal(message: string): DeployError {
-  return usageError(message)
 }

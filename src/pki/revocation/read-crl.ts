@@ -14,12 +14,13 @@ export interface Crl {
 }
 
 /** PEM or DER. */
-export function readCrl(source: Uint8Array): Crl {
+export function readCrl(source: Uint8Array, file?: string): Crl {
   const der = fromPem(source) ?? source
   try {
     return parse(der)
   } catch (cause) {
-    throw new DeployError({ message: 'not a revocation list in PEM or DER', exitCode: exitCode.usage, cause })
+    const message = `${file === undefined ? '' : `${file} is `}not a revocation list in PEM or DER`
+    throw new DeployError({ message, exitCode: exitCode.usage, cause })
   }
 }
 

@@ -51,6 +51,16 @@ describe.each(kinds)('a PKCS#12 file of openssl, %s', (_, { folder, cert, key })
     },
   )
 
+  test('is read without a question if its passphrase is empty', async () => {
+    const { keys } = await readPkcs12(export12('-passout', 'pass:'), { file, passphrase: () => expect.unreachable() })
+    expect(keys).toHaveLength(1)
+  })
+
+  test('is not confused with a certificate in DER', async () => {
+    const reading = readPkcs12(new X509Certificate(readFileSync(cert)).raw, { file, passphrase: right })
+    await expect(reading).rejects.toThrow('is not a PKCS#12 file')
+  })
+
   test('is refused with a wrong passphrase', async () => {
     const reading = readPkcs12(export12(), { file, passphrase: async () => new Secret('battery staple') })
     await expect(reading).rejects.toMatchObject({

@@ -79,7 +79,7 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     .description('import an existing CA, before the first up or for rotate-certs --ca --to imported')
     .argument('[inventory]', 'inventory file')
     .option('--ca-cert <file>', 'certificate of the CA, PEM or DER')
-    .option('--ca-key <file>', 'its private key, PEM')
+    .option('--ca-key <file>', 'its private key, PEM or DER')
     .option('--p12 <file>', 'PKCS#12 file with the certificate and the key')
     .option('--crl <file>', 'its revocation list, so that revoked certificates stay revoked')
     .option(

@@ -54,10 +54,7 @@ export function clientSettings(
         ([name, value]) => `export ${name}=${quoteIfNeeded(value)}`,
       )
       // As a comment, so that `eval` of this output sets no wrong password.
-      const why = username?.includes(':')
-        ? 'etcdctl splits this name at its colon, unless you set the password'
-        : 'etcdctl asks for the password, unless you set it'
-      const asks = `# ${why}: export ETCDCTL_PASSWORD=${password}\n`
+      const asks = `# etcdctl asks for the password, unless you set it: export ETCDCTL_PASSWORD=${password}\n`
       return username === undefined ? exported : exported + asks
     }
     case 'kube-apiserver': {

@@ -62,6 +62,17 @@ describe('an unencrypted key', () => {
 })
 
 describe('an encrypted key', () => {
+  test.each([
+    ['in DER', ['pkcs8', '-topk8', '-outform', 'DER']],
+    ['with Proc-Type and DES', ['rsa', '-traditional', '-des', ...legacy]],
+  ])('is read %s, with a passphrase outside ASCII', async (_, command) => {
+    const out = join(rsa.folder, 'umlauts.key')
+    openssl(...command, '-passout', 'pass:pässwörd', '-in', rsa.key, '-out', out)
+    const source = { file: out, passphrase: async () => new Secret('pässwörd') }
+    const key = await readForeignKey(new Secret(readFileSync(out, 'latin1')), source)
+    expect(key.equals(createPrivateKey(readFileSync(rsa.key)))).toBe(true)
+  })
+
   test.each(encrypted)('is read with its passphrase: %s', async (_, ca, command) => {
     const pem = written(ca, ...command)
     expect(pem).toMatch(/BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED/)
