@@ -2,7 +2,8 @@ import { join } from 'node:path'
 
 import { defineConfig } from 'vitest/config'
 
-import { mockingModules, needingLinux } from './test/select-files.ts'
+import { filesLeftOut } from './test/left-out.ts'
+import { mockingModules, withLongRun } from './test/select-files.ts'
 
 const resolve = { alias: { 'etcd-deploy': join(import.meta.dirname, 'src/index.ts') } }
 const withFeatures = 'test/with-features.ts'
@@ -35,8 +36,10 @@ export default defineConfig({
         test: {
           ...withoutLab,
           name: 'programs',
-          include: ['test/programs/**/*.test.ts'],
-          exclude: process.platform === 'linux' ? [] : needingLinux(),
+          include: ['test/programs/**/*.test.ts', ...withLongRun()],
+          exclude: filesLeftOut(),
+          globalSetup: 'test/left-out.ts',
+          provide: { isLongRun: true },
         },
       },
       {

@@ -6,6 +6,11 @@ export function mockingModules(): string[] {
   return filesWith('test/unit', /\bvi\.(mock|doMock|resetModules)\(/)
 }
 
+/** Returns the unit tests that also have a long run. */
+export function withLongRun(): string[] {
+  return filesWith('test/unit', /\/long-run\.ts'/)
+}
+
 /**
  * Returns the tests that other systems, such as macOS, leave out: those that run the scripts or programs of hosts with
  * one of these helpers, and those that begin with a comment `// Needs Linux: REASON`.
@@ -15,6 +20,10 @@ export function needingLinux(): string[] {
     'test/programs',
     /^\/\/ Needs Linux: |\/(local-shell|local-script|recording-sudo|local-etcd|releases\/prepare)\.ts'|\b(localHost|shellServer)\b/,
   )
+}
+
+export function needingOpenssl(): string[] {
+  return filesWith('test/programs', /\bopenssl[(']|\/(foreign-material|company-ca|signed-store)\.ts'/)
 }
 
 const repository = join(import.meta.dirname, '..')

@@ -12,7 +12,8 @@ export const exempt: Readonly<Record<string, string>> = {
   'certs request': 'it reads the hosts, and works in pki/ alone, as certs issue does',
   'certs accept': 'it works in pki/ alone, as certs issue does',
   'state fetch': 'it changes no host, and replaces pki/ with a rename',
-  'state passphrase': 'it stores one state, which test/unit/features/state/property.test.ts interrupts at each host',
+  'state passphrase':
+    'it stores one state, which test/programs/features/state/property.test.ts interrupts at each host',
   'state resolve': 'it stores one state, as state passphrase does',
   'state restore': 'it writes pki/ as state fetch does, and then runs snapshot restore',
   'certs export': 'it reads pki/, and writes files elsewhere',

@@ -71,7 +71,7 @@ test.skipIf(releases.length === 0)('releases of etcd  to compare with', () => {
   expect(releases.map(({ version }) => version)).not.toContain('')
 })
 
-describe.each(releases)('a snapshot of etcd $version', { timeout: 120_000 }, ({ version, tarball }) => {
+describe.each(releases)('a snapshot of etcd $version', ({ version, tarball }) => {
   test('has the same values as in its own tool: with many, deleted, compacted and large keys', async () => {
     const isNew = atLeast(version, '3.6')
     await withEtcd(tarball, async (etcdctl, folder) => {

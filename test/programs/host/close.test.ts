@@ -1,10 +1,11 @@
 import { once } from 'node:events'
 import { connect as dial, createServer, type AddressInfo, type Socket } from 'node:net'
 
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 
 import { Secret } from '#base/secret.ts'
 import { connect } from '#host/connect.ts'
+import { stopClock } from '../../clock.ts'
 import { hostKey, sshServer } from '../../unit/host/ssh-server.ts'
 
 /** A connection that can be interrupted silently: afterwards no data passes, but neither side is notified. */
@@ -33,14 +34,14 @@ it('the controller can close a connection to a host that no longer answers', asy
   const wire = await wireTo(target.port)
   const connection = await connect({ ...target, port: wire.port }, 'node1', {
     signal: new AbortController().signal,
-    timeoutMs: 20_000,
+    timeoutMs: 100_000,
     revealSecret: async () => new Secret('sesame'),
     confirmHostKey: async () => true,
   })
   if (connection.kind === 'unreachable') throw connection.error
   wire.cut()
-  const begunMs = performance.now()
+  stopClock()
   connection.host.close()
-  await connection.host.ended
-  expect(performance.now() - begunMs).toBeLessThan(10_000)
-}, 15_000)
+  vi.advanceTimersByTime(10_000)
+  await expect(Promise.resolve(connection.host.ended).then(() => 'ended')).resolves.toBe('ended')
+})

@@ -6,16 +6,20 @@ import { join } from 'node:path'
 import { Transform } from 'node:stream'
 import { gzipSync } from 'node:zlib'
 
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 
 import type { FilePut } from '#host/host.ts'
 import { runBlocks } from '#host/shell/run.ts'
 import type { Shell } from '#host/shell/shell.ts'
+import { stopClock } from '../../clock.ts'
 import { interpreters, localShell, runOptions } from '../../unit/host/local-shell.ts'
 import { recordingSudo } from '../../unit/host/recording-sudo.ts'
 
 const owner = userInfo().username
 const group = execFileSync('id', ['-gn']).toString().trim()
+
+/** Root installs the files on a host. Another user could not write into a file that already has such a mode. */
+const readOnly = (mode: number): number => (userInfo().uid === 0 ? mode : mode | 0o200)
 
 let folder: string
 beforeEach(async () => {
@@ -54,7 +58,7 @@ describe.skipIf(process.platform !== 'linux').each(logins)('install_files under 
       put('plain', Buffer.from('a\n')),
       put("it's $HOME * \\n", randomBytes(100_000), { mode: 0o600 }),
       put('empty', Buffer.alloc(0), { mode: 0o755 }),
-      put('.hidden', randomBytes(3_000_000), { mode: 0o444 }),
+      put('.hidden', randomBytes(3_000_000), { mode: readOnly(0o444) }),
     ]
     const progress: number[] = []
     const { blocks } = await install(files, { onUpload: (sent: number) => progress.push(sent) })
@@ -179,13 +183,17 @@ describe.skipIf(process.platform !== 'linux').each(logins)('install_files under 
   })
 
   it('has no deadline while the upload makes progress', async () => {
+    stopClock()
     const slow: Shell = {
       ...shell,
       async launch(...given) {
         const process = await shell.launch(...given)
         const stdin = new Transform({
           highWaterMark: 1,
-          transform: (chunk, _encoding, done) => void setTimeout(done, 300, null, chunk),
+          transform: (chunk, _encoding, done) => {
+            vi.advanceTimersByTime(300)
+            setImmediate(done, null, chunk)
+          },
         })
         stdin.pipe(process.stdin)
         return { ...process, stdin }
@@ -204,7 +212,7 @@ describe.skipIf(process.platform !== 'linux').each(logins)('install_files under 
       onUpload: () => abort.abort(),
     })
     await expect(running).rejects.toMatchObject({ exitCode: 130 })
-    await expect.poll(() => readdir(folder), { timeout: 5000 }).toEqual([])
+    await expect.poll(() => readdir(folder)).toEqual([])
   })
 
   it('leaves no temporary files after SIGTERM', async () => {
@@ -214,7 +222,7 @@ describe.skipIf(process.platform !== 'linux').each(logins)('install_files under 
     })
     const running = install([put('a', randomBytes(20_000_000))], { onUpload: end })
     await expect(running).rejects.toThrow(/did not finish/)
-    await expect.poll(() => readdir(folder), { timeout: 5000 }).toEqual([])
+    await expect.poll(() => readdir(folder)).toEqual([])
   })
 
   it('removes the temporary files of a killed run, but not those of a running one', async () => {
@@ -240,9 +248,9 @@ describe.skipIf(process.platform !== 'linux').each(logins)('install_files under 
       (name) => `${name}() { stat -c %a "$ed_folder"/.files.etcd-deploy.*/secret >&2; command ${name} "$@"; }`,
     )
     const text = `ed_folder=$1; ${spy.join('; ')}; install_files`
-    const files = [put('secret', Buffer.alloc(size, 'x'), { mode: 0o400 })]
+    const files = [put('secret', Buffer.alloc(size, 'x'), { mode: readOnly(0o400) })]
     const { stderr } = await runBlocks(shell, [{ text, args: [folder], files }], runOptions())
-    expect(stderr).toBe('400\n')
+    expect(stderr).toBe(`${readOnly(0o400).toString(8)}\n`)
   })
 })
 

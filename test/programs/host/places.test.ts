@@ -13,11 +13,13 @@ import { connectAll } from '#host/connect.ts'
 import type { Connection, Host } from '#host/host.ts'
 import type { SshTarget } from '#inventory/model.ts'
 import { secretReader } from '#session/secrets.ts'
+import { advanceWhen, stopClock } from '../../clock.ts'
 import { hostKey, type HostKey, nobodyThere, silentHost, sshServer } from '../../unit/host/ssh-server.ts'
 
 const ours = hostKey()
 const strange = hostKey()
-const longMs = 20_000
+/** Longer than a test may take. */
+const longMs = 600_000
 
 let file: string
 let questions: string[]
@@ -85,14 +87,13 @@ describe('a host with two possible addresses', () => {
   ])('is reached at the second address if the first one %s, without waiting for the timeout', async (_, first) => {
     const dead = await first()
     const alive = await sshServer({ key: ours, address: '127.0.0.2' })
-    const begunMs = performance.now()
     const host = await reached([dead.target, alive.target], { confirmHostKey: yes })
-    expect(performance.now() - begunMs).toBeLessThan(longMs / 4)
     expect(host.target).toBe(where(alive.target))
     await expect.poll(dead.open).toBe(0)
   })
 
   it('uses the first address even if it is slightly slower, and closes the other connection', async () => {
+    stopClock({ sleeps: true })
     const slow = await sshServer({ key: ours, loginMs: 300 })
     const quick = await sshServer({ key: ours, address: '127.0.0.2' })
     const host = await reached([slow.target, quick.target], { confirmHostKey: yes })
@@ -119,7 +120,9 @@ describe('a host with two possible addresses', () => {
 
   it('fails with the reasons of both addresses if neither works', async () => {
     const refusing = await nobodyThere()
-    const silent = (await silentHost('127.0.0.2')).target
+    const { target: silent, seen } = await silentHost('127.0.0.2')
+    stopClock()
+    void advanceWhen(() => seen() === 1, 400)
     expect(await failure([refusing, silent], { timeoutMs: 400 })).toMatchObject({
       host: 'node2',
       exitCode: 1,
@@ -154,6 +157,7 @@ describe('the key of such a host', () => {
   })
 
   it('is saved for the new address even if the old one answers faster', async () => {
+    stopClock({ sleeps: true })
     const old = withFile((await sshServer({ key: ours, address: '127.0.0.2' })).target)
     const fresh = withFile((await sshServer({ key: ours, silentMs: 700 })).target)
     await known([old, ours])
@@ -162,6 +166,7 @@ describe('the key of such a host', () => {
   })
 
   it('is shown to the user only once if it is unknown and both addresses have it', async () => {
+    stopClock({ sleeps: true })
     const places = [
       withFile((await sshServer({ key: ours, loginMs: 300 })).target),
       withFile((await sshServer({ key: ours, address: '127.0.0.2', loginMs: 300 })).target),
@@ -186,6 +191,7 @@ describe('the key of such a host', () => {
   })
 
   it('is the one of the preferred address, even if another host answers faster with its key', async () => {
+    stopClock({ sleeps: true })
     const right = withFile((await sshServer({ key: ours, silentMs: 300 })).target)
     const wrong = withFile((await sshServer({ key: strange, address: '127.0.0.2' })).target)
     const asked: string[] = []
@@ -205,12 +211,16 @@ describe('the key of such a host', () => {
 
   it('causes the reported error if it differs, even if the other address does not answer', async () => {
     const old = withFile((await silentHost('127.0.0.2')).target)
-    const fresh = withFile((await sshServer({ key: strange })).target)
+    const { target, seen, open } = await sshServer({ key: strange })
+    const fresh = withFile(target)
     await known([old, ours])
+    stopClock()
     for (const places of [
       [fresh, old],
       [old, fresh],
     ]) {
+      const before = seen()
+      void advanceWhen(() => seen() > before && open() === 0, 500)
       expect(await failure(places, { timeoutMs: 500 })).toMatchObject({
         exitCode: 3,
         message: `the host that answers at [127.0.0.1]:${fresh.port} is not node2: it has another host key`,
@@ -236,6 +246,7 @@ describe('behind a jump host', () => {
   })
 
   it('the connection to the jump host is closed if the other address is used', async () => {
+    stopClock({ sleeps: true })
     const jump = await sshServer({ key: strange, address: '127.0.0.3' })
     const behind = await sshServer({ key: ours, address: '127.0.0.2' })
     const slow = await sshServer({ key: ours, silentMs: 600 })

@@ -1,8 +1,7 @@
 import { spawn, spawnSync } from 'node:child_process'
-import { chmodSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { chmodSync, existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 
 import { describe, expect, it, onTestFinished } from 'vitest'
 
@@ -10,6 +9,7 @@ import { Secret } from '#base/secret.ts'
 import { firstTries } from '#host/auth/first-tries.ts'
 import { connectAll } from '#host/connect.ts'
 import type { SecretSource, SshTarget } from '#inventory/model.ts'
+import { advanceWhen, realSleep, stopClock, until } from '../../clock.ts'
 import { hostKey, passwordServer, shellServer } from '../../unit/host/ssh-server.ts'
 
 const source: SecretSource = { from: 'prompt', label: 'SSH password' }
@@ -25,7 +25,7 @@ async function seven(given: string) {
     const server = await passwordServer(key, async (password) => {
       tried.push(`node${at} ${password}`)
       most = Math.max(most, ++under)
-      await sleep(50)
+      await (tried.length === 1 || password !== 'sesame' ? realSleep(50) : until(() => most > 2))
       under--
       return password === 'sesame'
     })
@@ -35,7 +35,7 @@ async function seven(given: string) {
   const revealed = new Secret(given)
   const connections = await connectAll(targets, {
     signal: new AbortController().signal,
-    timeoutMs: 10_000,
+    timeoutMs: 100_000,
     concurrency: 10,
     revealSecret: async () => {
       asked++
@@ -77,7 +77,7 @@ exec "$@"
 `
 
   /** Runs a script on each host and returns the results. */
-  async function three(text: string, given: string, timeoutMs = 10_000) {
+  async function three(text: string, given: string, timeoutMs = 100_000) {
     const folder = mkdtempSync(join(tmpdir(), 'sudo-'))
     writeFileSync(join(folder, 'sudo'), text)
     chmodSync(join(folder, 'sudo'), 0o755)
@@ -89,13 +89,17 @@ exec "$@"
     const signal = new AbortController().signal
     const connections = await connectAll(targets, {
       signal,
-      timeoutMs: 10_000,
+      timeoutMs: 100_000,
       concurrency: 10,
       revealSecret: async (wanted) => new Secret(wanted.from === 'env' ? given : 'sesame'),
       confirmHostKey: async () => true,
     })
     const hosts = [...connections.values()].flatMap((one) => (one.kind === 'connected' ? [one.host] : []))
     expect(hosts).toHaveLength(3)
+    if (text.includes('.first')) {
+      stopClock()
+      void advanceWhen(() => existsSync(join(folder, 'sudo.first')), timeoutMs)
+    }
     const ran = await Promise.allSettled(
       hosts.map((host) => host.run([{ text: 'echo root' }], { what: 'test', signal, timeoutMs })),
     )
@@ -122,7 +126,7 @@ exec "$@"
   })
 
   it('does not use up the deadlines of the other hosts if the first one hangs', async () => {
-    const hanging = fakeSudo.replace('[ "$given"', '! mkdir "$0.first" 2>/dev/null || exec sleep 4\n[ "$given"')
+    const hanging = fakeSudo.replace('[ "$given"', '! mkdir "$0.first" 2>/dev/null || exec sleep 30\n[ "$given"')
     const { tried, refused } = await three(hanging, 'sesame', 2000)
     expect(tried).toBe('sesame\n'.repeat(3))
     expect(refused).toEqual(['sudo did not start our shell within 2 s'])
@@ -140,7 +144,7 @@ it.skipIf(spawnSync('ssh-agent', ['-k'], { env: { PATH: process.env['PATH'] } })
     const files = Array.from({ length: 8 }, (_, index) => join(folder, `key${index}`))
     for (const file of files) writeFileSync(file, hostKey().private, { mode: 0o600 })
     const add = () => spawnSync('ssh-add', ['-q', ...files], { env: { SSH_AUTH_SOCK: socket, PATH: '/usr/bin:/bin' } })
-    await expect.poll(() => add().status, { timeout: 5000 }).toBe(0)
+    await expect.poll(() => add().status).toBe(0)
     const tried: string[] = []
     const server = await passwordServer(
       key,
@@ -149,7 +153,7 @@ it.skipIf(spawnSync('ssh-agent', ['-k'], { env: { PATH: process.env['PATH'] } })
     )
     const connections = await connectAll(new Map([['node1', { ...server.target, agent: socket }]]), {
       signal: new AbortController().signal,
-      timeoutMs: 10_000,
+      timeoutMs: 100_000,
       concurrency: 1,
       revealSecret: async () => new Secret('sesame'),
       confirmHostKey: async () => true,

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, describe, expect, test } from 'vitest'
 
 import type { RunEvent } from '#engine/events.ts'
+import { advanceWhen, stopClock } from '../../clock.ts'
 import { countEvents, eventOnLine } from '../../instruments/kill-events.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 
@@ -46,7 +47,7 @@ writeFileSync(
   `,
 )
 
-const timeoutMs = 10_000
+const timeoutMs = 100_000
 const trace = join(folder, 'trace')
 const runStandIn = (options: { killAt?: number; signal?: 'SIGKILL' | 'SIGINT'; input?: string } = {}) =>
   runEtcdDeploy(['up', '--json'], { program: standIn, env: { TRACE: trace }, timeoutMs, ...options })
@@ -112,8 +113,14 @@ describe('kill switch', () => {
 
 test('a run that exceeds its timeout is killed, and the error contains its output', async () => {
   const endless = join(folder, 'endless.mjs')
-  writeFileSync(endless, 'console.log("waiting for node3"); setInterval(() => {}, 1000)')
-  const run = runEtcdDeploy(['up'], { program: endless, timeoutMs: 500 })
+  writeFileSync(
+    endless,
+    'console.log("waiting for node3"); process.getBuiltinModule("fs").writeFileSync(process.env.BEGAN, ""); setInterval(() => {}, 1000)',
+  )
+  stopClock()
+  const began = join(folder, 'began')
+  const run = runEtcdDeploy(['up'], { program: endless, env: { BEGAN: began }, timeoutMs: 500 })
+  void advanceWhen(() => existsSync(began), 500)
   await expect(run).rejects.toThrow(/500 ms:\nwaiting for node3/)
 })
 

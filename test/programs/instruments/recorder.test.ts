@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { afterAll, describe, expect, test, vi } from 'vitest'
 
+import { until } from '../../clock.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import type { Allowed } from '../../instruments/expect-unharmed.ts'
 import { reportLine, startRecorder } from '../../instruments/recorder.ts'
@@ -17,8 +18,9 @@ afterAll(() => rmSync(folder, { recursive: true }))
 // The report lines are only useful in the output of integration tests.
 vi.spyOn(console, 'log').mockImplementation(() => {})
 
+const timeouts = { hashMs: 300, firstWriteMs: 60_000, writeMs: 60_000 }
 /** Short timeouts for tests in which operations fail. */
-const impatient = { timeouts: { hashMs: 300, writeMs: 700 } }
+const impatient = { timeouts: { ...timeouts, writeMs: 700 } }
 
 /** `during` starts after the first acknowledged write. */
 async function record(
@@ -28,7 +30,7 @@ async function record(
 ): Promise<Report> {
   const { endpoints, seen, close } = await fakeEtcd(faults)
   try {
-    const recorder = await startRecorder({ endpoints, seed: 1, rate: 1, timeouts: { hashMs: 300 }, ...options })
+    const recorder = await startRecorder({ endpoints, seed: 1, rate: 1, timeouts, ...options })
     await during(seen)
     return await recorder.stop()
   } finally {
@@ -36,16 +38,19 @@ async function record(
   }
 }
 
-/** Waits for a number of operations and not for a time, because the speed of the machine varies. */
-async function until(enough: () => boolean): Promise<void> {
-  while (!enough()) await sleep(10)
+/** Waits longer than the impatient timeouts. The requests before and after prove that the recorder has noticed all of that time. */
+async function keepFailing(requests: () => number): Promise<void> {
+  const furtherRequests = (before = requests()): Promise<void> => until(() => requests() > before + 20)
+  await furtherRequests()
+  await sleep(1200)
+  await furtherRequests()
 }
 
 function expectHarmed(report: Report, by: string | RegExp, allowed: Allowed = {}): void {
   expect(() => expectUnharmed(report, allowed)).toThrow(by)
 }
 
-describe.concurrent('a recording', { timeout: 30_000 }, () => {
+describe.concurrent('a recording', () => {
   test('finds no problem in a healthy cluster, and writes its history to a file', async () => {
     const historyFile = join(folder, 'history.jsonl')
     const begun = performance.now()
@@ -161,10 +166,10 @@ describe.concurrent('a recording', { timeout: 30_000 }, () => {
     let refusing = false
     const report = await record(
       { put: () => (refusing ? 'refuse' : undefined) },
-      async () => {
+      async (seen) => {
         await sleep(200)
         refusing = true
-        await sleep(1200)
+        await keepFailing(() => seen.puts)
       },
       impatient,
     )
@@ -194,10 +199,9 @@ describe.concurrent('a recording', { timeout: 30_000 }, () => {
     let refusing = false
     const all = await record(
       { unreadable: () => refusing },
-      async () => {
+      async (seen) => {
         refusing = true
-        // This is longer than the timeout of a read.
-        await sleep(1200)
+        await keepFailing(() => seen.ranges)
         refusing = false
       },
       impatient,
@@ -225,7 +229,7 @@ describe.concurrent('a recording', { timeout: 30_000 }, () => {
   test('can switch to other endpoints, and finally checks only the given members', async () => {
     const { endpoints, seen, close } = await fakeEtcd({ hash: (member) => (member === 'node3' ? 98 : 99) })
     const historyFile = join(folder, 'use.jsonl')
-    const recorder = await startRecorder({ endpoints: endpoints.slice(0, 1), historyFile })
+    const recorder = await startRecorder({ endpoints: endpoints.slice(0, 1), historyFile, timeouts })
     recorder.use({ endpoints: endpoints.slice(1) })
     const { ranges } = seen
     await until(() => seen.ranges > ranges + 60)

@@ -73,7 +73,7 @@ test('the SBOM lists the same packages as the licences, with their versions', ()
   expect(serialNumber).toMatch(/^urn:uuid:[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/)
 })
 
-test('npm run audit asks the registry about exactly the libraries of the SBOM', { timeout: 60_000 }, async () => {
+test('npm run audit asks the registry about exactly the libraries of the SBOM', async () => {
   let asked: Record<string, string[]> = {}
   const registry = createServer((request, response) => {
     void json(request.pipe(createGunzip())).then((body) => {

@@ -19,7 +19,7 @@ const nodes = await Promise.resolve({ node1: { address } })
 export default defineInventory({ cluster: 'prod', version: '3.6.17', nodes })
 `
 
-test('the types of an installation need no other package than those of Node.js', { timeout: 120_000 }, async () => {
+test('the types of an installation need no other package than those of Node.js', async () => {
   const home = mkdtempSync(join(tmpdir(), 'etcd-deploy-types-'))
   const site = join(home, 'site')
   try {

@@ -78,7 +78,7 @@ describe('a revocation', () => {
     await store.trustOnly([2])
     await store.revoke([revocation('B2')], times)
     const text = crlText(store)
-    expect(text).toContain('Issuer: CN = etcd CA prod 2')
+    expect(text).toMatch(/Issuer: CN ?= ?etcd CA prod 2/)
     for (const serial of ['A1', 'B2']) expect(text).toMatch(new RegExp(`Serial Number: 0*${serial}\n`))
   })
 })

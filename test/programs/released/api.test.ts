@@ -20,7 +20,7 @@ const repository = join(import.meta.dirname, '../../..')
 const index = join(repository, 'src/index.ts')
 const typeArguments: Record<string, string> = { Change: '<never>', Step: '<never, never>', Stage: '<never, never>' }
 
-describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', { timeout: 120_000 }, (commit) => {
+describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', (commit) => {
   let old: ReleasedSource
   let names: string[]
   let values: string[]
@@ -30,7 +30,7 @@ describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', {
     names = exportedNames(join(old.folder, 'src/index.ts'))
     const print = "console.log(Object.keys(await import('./src/index.ts')).join())"
     values = (await mustRun(process.execPath, ['-e', print], { cwd: old.folder })).trim().split(',')
-  }, 120_000)
+  })
   afterAll(() => old.remove())
 
   test('every exported value and type still exists', () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { mockingModules, needingLinux } from '../../select-files.ts'
+import { mockingModules, needingLinux, needingOpenssl } from '../../select-files.ts'
 
 test('other systems leave out the tests of the scripts for hosts, and keep those of the controller', () => {
   const files = needingLinux()
@@ -8,6 +8,13 @@ test('other systems leave out the tests of the scripts for hosts, and keep those
     expect(files).toContain(`test/programs/${left}.test.ts`)
   for (const kept of ['pki/store', 'host/openssh/options', 'inventory/load', 'packaging/bundle'])
     expect(files).not.toContain(`test/programs/${kept}.test.ts`)
+})
+
+test('a machine without OpenSSL 3 leaves out the tests that call it, also through a helper', () => {
+  const files = needingOpenssl()
+  for (const left of ['pki/leaf', 'pki/foreign/key', 'desired/signed-certificates'])
+    expect(files).toContain(`test/programs/${left}.test.ts`)
+  expect(files).not.toContain('test/programs/inventory/load.test.ts')
 })
 
 test('only the files that replace modules are isolated', () => {

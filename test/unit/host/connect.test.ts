@@ -26,27 +26,23 @@ async function silentHost(onConnection: () => void): Promise<SshTarget> {
 it.each([
   [3, 3],
   [2, 2],
-])(
-  'with concurrency %i, so many hosts are contacted at the same time',
-  async (concurrency, most) => {
-    const interruption = new AbortController()
-    let reached = 0
-    const all = Promise.withResolvers<void>()
-    const targets = new Map<string, SshTarget>()
-    for (const name of ['node1', 'node2', 'node3'])
-      targets.set(name, await silentHost(() => ++reached === most && all.resolve()))
-    const connecting = connectAll(targets, {
-      concurrency,
-      signal: interruption.signal,
-      timeoutMs: 60_000,
-      revealSecret: () => Promise.reject(new Error('nothing to reveal')),
-    })
-    connecting.catch(() => {})
-    await all.promise
-    await new Promise((resolve) => setTimeout(resolve, 50))
-    expect(reached).toBe(most)
-    interruption.abort(new Error('enough'))
-    await expect(connecting).rejects.toThrow('enough')
-  },
-  5000,
-)
+])('with concurrency %i, so many hosts are contacted at the same time', async (concurrency, most) => {
+  const interruption = new AbortController()
+  let reached = 0
+  const all = Promise.withResolvers<void>()
+  const targets = new Map<string, SshTarget>()
+  for (const name of ['node1', 'node2', 'node3'])
+    targets.set(name, await silentHost(() => ++reached === most && all.resolve()))
+  const connecting = connectAll(targets, {
+    concurrency,
+    signal: interruption.signal,
+    timeoutMs: 60_000,
+    revealSecret: () => Promise.reject(new Error('nothing to reveal')),
+  })
+  connecting.catch(() => {})
+  await all.promise
+  await new Promise((resolve) => setTimeout(resolve, 50))
+  expect(reached).toBe(most)
+  interruption.abort(new Error('enough'))
+  await expect(connecting).rejects.toThrow('enough')
+})

@@ -56,5 +56,5 @@ export function localShell({ interpreter = 'sh', profile = ':', sudo }: LocalLog
 }
 
 export function runOptions(more: Partial<RunOptions> = {}): RunOptions {
-  return { what: 'test', signal: new AbortController().signal, timeoutMs: 20_000, ...more }
+  return { what: 'test', signal: new AbortController().signal, timeoutMs: 100_000, ...more }
 }

@@ -1,12 +1,12 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
 
 import ssh2 from 'ssh2'
 import { onTestFinished } from 'vitest'
 
 import type { SshTarget } from '#inventory/model.ts'
+import { realSleep } from '../../clock.ts'
 import { ed25519Pair } from '../../instruments/ed25519-pair.ts'
 import { sshTarget } from './target.ts'
 
@@ -47,7 +47,7 @@ export async function sshServer({
     client.on('error', () => {})
     client.on('authentication', (login) => {
       if (login.method !== 'password' || login.password !== 'sesame') login.reject(['password'])
-      else void sleep(loginMs).then(() => login.accept())
+      else void realSleep(loginMs).then(() => login.accept())
     })
     client.on('tcpip', (accept, reject, { destIP, destPort }) => {
       const socket = connect(destPort, destIP)
@@ -59,7 +59,7 @@ export async function sshServer({
       })
     })
   })
-  return listen(address, (socket) => void sleep(silentMs).then(() => server.injectSocket(socket)))
+  return listen(address, (socket) => void realSleep(silentMs).then(() => server.injectSocket(socket)))
 }
 
 /** A server that accepts connections but sends nothing. */

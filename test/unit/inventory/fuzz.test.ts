@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { DeployErrors } from '#base/errors.ts'
+import { runs } from '../../long-run.ts'
 import { resolved } from './samples.ts'
 
 /** An inventory with every key, so that random changes test every rule. */
@@ -104,7 +105,7 @@ test('any change of a complete inventory is resolved or rejected, never an excep
         all.reduce((inventory, [at, put, key]) => changed(inventory, at, put, key), whole as unknown),
       ),
     ),
-    { numRuns: 300 },
+    { numRuns: runs(300) },
   )
 })
 

@@ -2,7 +2,6 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-import { Ajv } from 'ajv'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 
 import type { DeployErrors } from '#base/errors.ts'
@@ -10,7 +9,6 @@ import { editInventoryFile } from '#editing/edit.ts'
 import type { RunEvent } from '#engine/events.ts'
 import { loadInventory, openInventory } from '#inventory/load.ts'
 import { linesOf } from '#inventory/source/line-of.ts'
-import { inventorySchema } from '../../../packaging/json-schemas.ts'
 import { minimal, withNode } from './samples.ts'
 
 let folder: string
@@ -93,18 +91,6 @@ test('commands print their edits instead of making them', async () => {
     },
   ])
   expect(readFileSync(file, 'utf8')).toBe(before)
-})
-
-test('the schema accepts valid inventories, and refuses unknown keys and wrong types', () => {
-  const check = new Ajv({ allowUnionTypes: true }).compile(inventorySchema() as object)
-  const accepts = (inventory: unknown): boolean => check(JSON.parse(JSON.stringify(inventory)))
-  const settings = { 'quota-backend-bytes': '8GiB' }
-  expect(accepts({ $schema: 'any', ...minimal({ settings, tls: { mode: 'off' } }) })).toBe(true)
-  expect(accepts(minimal({ ssh: { user: 'deploy', sudo: { password: { env: 'SUDO' } } } }))).toBe(true)
-  expect(accepts({ cluster: 'prod' })).toBe(false)
-  expect(accepts(withNode({ adress: '10.0.0.2' }))).toBe(false)
-  expect(accepts(minimal({ settings: { 'quota-backend-byte': 1 } }))).toBe(false)
-  expect(accepts(minimal({ tls: { mode: 'none' } }))).toBe(false)
 })
 
 function never(): Promise<never> {

@@ -2,6 +2,7 @@ import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
+import { quote } from '#base/quote.ts'
 import type { Script } from '#host/host.ts'
 import { runBlocks } from '#host/shell/run.ts'
 import { localShell, runOptions } from '../host/local-shell.ts'
@@ -11,7 +12,7 @@ export async function runHere(
   script: Script,
   programs = '',
 ): Promise<{ code: number; stdout: string; stderr: string }> {
-  const path = programs === '' ? '' : `PATH=${programs}:$PATH\n`
+  const path = programs === '' ? '' : `PATH=${quote(programs)}:$PATH\n`
   const { blocks, stderr } = await runBlocks(localShell(), [{ ...script, text: path + script.text }], runOptions())
   return { code: -1, stdout: '', ...blocks[0], stderr }
 }

@@ -11,6 +11,7 @@ import { reached, withFiles, type ReachedHost, type ObservedState } from '#obser
 import { guard } from '#preflight/quorum/restart.ts'
 import restart from '../../../playbooks/restart.ts'
 import up from '../../../playbooks/up.ts'
+import { runs } from '../../long-run.ts'
 import { desiredState } from '../desired/samples.ts'
 import { cluster, etcd, host, memberEntries, stopped, unit } from '../observe/samples.ts'
 
@@ -334,7 +335,7 @@ describe('from any mixture of states', () => {
           expect(on?.process && member && runsAsDesired(on.process, member)).toBe(true)
         }
       }),
-      { numRuns: 150 },
+      { numRuns: runs(150) },
     )
   })
 })

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { nextWave } from '#engine/plan.ts'
 import { leaveCluster } from '#features/members/remove-steps.ts'
 import { withHost, type ObservedState } from '#observe/state.ts'
+import { runs } from '../../long-run.ts'
 import { desiredState } from '../desired/samples.ts'
 import { adds, cases, removes, replaces } from './quorum-cases.ts'
 import { formed, mixtures, ofSize, observedIn, type Mixture } from './quorum-states.ts'
@@ -15,7 +16,7 @@ describe('from any state of 1 to 9 members, every wave that is not refused keeps
       fc.property(mixtures, (mixture) => {
         expect(walk(caseOf(mixture))).toBeUndefined()
       }),
-      { numRuns: 120 },
+      { numRuns: runs(120) },
     )
   })
 
@@ -29,7 +30,7 @@ describe('from any state of 1 to 9 members, every wave that is not refused keeps
         const found = caseOf(mixture)
         if (found !== 'refused') expect(walk(found)).toBeUndefined()
       }),
-      { numRuns: 300 },
+      { numRuns: runs(300) },
     )
   })
 
@@ -40,7 +41,7 @@ describe('from any state of 1 to 9 members, every wave that is not refused keeps
         if (found === 'refused' || voting(found.from).size === 1) return
         expect(walk(found)).toBeUndefined()
       }),
-      { numRuns: 300 },
+      { numRuns: runs(300) },
     )
   })
 
@@ -51,7 +52,7 @@ describe('from any state of 1 to 9 members, every wave that is not refused keeps
         fc.property(mixtures, (mixture) => {
           expect(walk(caseOf(mixture), true)).toBeUndefined()
         }),
-        { numRuns: 40 },
+        { numRuns: runs(40) },
       )
     },
   )

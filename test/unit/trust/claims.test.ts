@@ -6,6 +6,7 @@ import { endpoints, wished } from '#inventory/move.ts'
 import { readClaim } from '#observe/parse/claim.ts'
 import { abortLine, unfinishedOperation } from '#preflight/unfinished.ts'
 import { operationKinds } from '#session/feature.ts'
+import { isLongRun, runs } from '../../long-run.ts'
 import { cluster, host } from '../observe/samples.ts'
 import { anyText, hostileValues, marker, plantedEverywhere } from './planted.ts'
 
@@ -127,8 +128,9 @@ test.each(records)('the claim of %s keeps only checked values (%#)', (name, args
 test.each(records)('no wrong or oversized value in any place of %s gets through (%#)', (name, args) => {
   // Only the name and the addresses of a dead host are read.
   const record = stored(name, 'gone' in args ? { ...args, gone: [{ name: 'node3', ...at }] } : { ...args, host: 1 })
-  for (const value of hostileValues)
-    for (const changed of plantedEverywhere(record, value)) expectHarmless(read(changed))
+  for (const [index, value] of hostileValues.entries())
+    for (const [place, changed] of plantedEverywhere(record, value).entries())
+      if (isLongRun || place % hostileValues.length === index) expectHarmless(read(changed))
 })
 
 test.each([
@@ -159,7 +161,7 @@ test('any text or JSON value in any place of a record gives a harmless claim', (
       const all = plantedEverywhere(valid, value)
       expectHarmless(read(all[place % all.length]))
     }),
-    { numRuns: 300 },
+    { numRuns: runs(300) },
   )
 })
 

@@ -11,6 +11,7 @@ import { leaseIn, limits, markIn, revisionsIn, startIn } from '#features/journal
 import { parseListing } from '#features/journal/read/on-hosts.ts'
 import { BrokenSegment, segmentOf } from '#features/journal/read/segment.ts'
 import type { RunOptions, Script } from '#host/host.ts'
+import { runs } from '../../long-run.ts'
 import { backupAt } from '../features/backups/samples.ts'
 import { cluster as sampleCluster } from '../observe/samples.ts'
 import { connectedTo, sampleSession } from '../session/sample-session.ts'
@@ -86,7 +87,7 @@ test.each<[string, () => string]>([
   await expect(eventsOf(packed(text()))).rejects.toThrow(BrokenSegment)
 })
 
-test('a segment that unpacks to 16 GiB is given up early', { timeout: 60_000 }, async () => {
+test('a segment that unpacks to 16 GiB is given up early', async () => {
   const zeros = gzipSync(Buffer.alloc(2 ** 24))
   const bomb = Buffer.concat([packed(''), ...Array.from({ length: 1024 }, () => zeros)])
   await expect(eventsOf(bomb, limits)).rejects.toThrow('too large')
@@ -119,7 +120,7 @@ test('a host cannot avoid the checksum with another name', async () => {
   for (const sent of ['other', name]) await expect(firstEvents(sent)).rejects.toMatchObject({ code: 'journal-gap' })
 })
 
-const seeded = { seed: fc.readConfigureGlobal().seed ?? 1, numRuns: 300 }
+const seeded = { seed: fc.readConfigureGlobal().seed ?? 1, numRuns: runs(300) }
 const odd = fc.oneof(
   fc.string({ unit: 'binary' }),
   fc.json(),
@@ -156,7 +157,7 @@ test('any listing gives plain names, whole numbers and valid dates', () => {
   )
 })
 
-test('any contents are either broken, or events that can be stored', { timeout: 60_000 }, async () => {
+test('any contents are either broken, or events that can be stored', async () => {
   const contents = `#lease ${sum} 60\n${line(`${put},"value":"YQ==","lease":7587890000000000001`, '"key":"Yg==","mod_revision":3')}#mark 1 3\n`
   await fc.assert(
     fc.asyncProperty(damaged(contents), async (text) => {
@@ -170,7 +171,7 @@ test('any contents are either broken, or events that can be stored', { timeout: 
   )
 })
 
-test('a long line gives all its events, and never a part of a revision', { timeout: 60_000 }, async () => {
+test('a long line gives all its events, and never a part of a revision', async () => {
   const revision = fc.array(fc.nat(60_000), { minLength: 1, maxLength: 4 })
   await fc.assert(
     fc.asyncProperty(fc.array(revision, { minLength: 1, maxLength: 12 }), async (revisions) => {
@@ -184,6 +185,6 @@ test('a long line gives all its events, and never a part of a revision', { timeo
         revisions.length,
       )
     }),
-    { ...seeded, numRuns: 30 },
+    { ...seeded, numRuns: runs(30) },
   )
 })

@@ -29,6 +29,7 @@ import { HostShelves, idIn } from '#features/state/hosts/shelves.ts'
 import { newestCopy } from '#features/state/takeover/copies.ts'
 import type { RunOptions } from '#host/host.ts'
 import { testSeed } from '../../instruments/seeded.ts'
+import { runs } from '../../long-run.ts'
 import { Controller, hostNames, inventory, quickVault, twoControllers, value } from '../features/state/controllers.ts'
 import { temporaryFolder } from '../pki/openssl.ts'
 
@@ -110,7 +111,7 @@ describe('before the authentication', () => {
       const file = Buffer.concat([good.subarray(0, at), bytes, good.subarray(at + cut)])
       if (!file.equals(good)) expect(await vault.open(file)).toMatch(/^(locked|damaged)$/)
     })
-    await assert(changed, { seed: testSeed(), numRuns: 200 })
+    await assert(changed, { seed: testSeed(), numRuns: runs(200) })
   })
 
   test('no answer of a host becomes an ID or a path of another form', () => {
@@ -121,7 +122,7 @@ describe('before the authentication', () => {
       for (const path of sharedStatesIn(`/var/lib/etcd-deploy/etcd.shared/${parts.join('')}.age`))
         expect(path).toMatch(/^\/var\/lib\/etcd-deploy(\/\w[\w.-]+){2}$/)
     })
-    assert(narrow, { seed: testSeed(), numRuns: 1000 })
+    assert(narrow, { seed: testSeed(), numRuns: runs(1000) })
   })
 })
 
@@ -177,13 +178,13 @@ describe('after the authentication', () => {
     expect(await vault.open(await sealedWith({ keys: { by: 'ana\nreboot' } }))).toMatchObject({ by: 'ana reboot' })
   })
 
-  test('a small file that unpacks to more than 256 MiB counts as damaged', { timeout: 60_000 }, async () => {
+  test('a small file that unpacks to more than 256 MiB counts as damaged', async () => {
     const zeros = gzipSync(Buffer.alloc(2 ** 20))
     const plain = Buffer.concat([await archiveWith({}), ...Array.from({ length: 257 }, () => zeros)])
     expect(await vault.open(await seal(plain, key))).toBe('damaged')
   })
 
-  test('any value in the description, and any path, is rejected or harmless', { timeout: 60_000 }, async () => {
+  test('any value in the description, and any path, is rejected or harmless', async () => {
     const paths = array(constantFrom('..', '.', '', 'a', '1', 'pki', '\\'), { maxLength: 3 }).map((parts) =>
       parts.join('/'),
     )
@@ -207,7 +208,7 @@ describe('after the authentication', () => {
         }
       },
     )
-    await assert(harmless, { seed: testSeed(), numRuns: 150 })
+    await assert(harmless, { seed: testSeed(), numRuns: runs(150) })
     expect(opened).toBeGreaterThan(10)
   })
 })

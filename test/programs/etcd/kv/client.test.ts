@@ -61,7 +61,7 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
   beforeAll(async () => {
     etcd = await startEtcd(tarball)
     kv = etcd.client()
-  }, 60_000)
+  })
   afterAll(async () => {
     kv.close()
     await etcd.stop()

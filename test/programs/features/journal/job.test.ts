@@ -20,7 +20,7 @@ import { localHost } from './local-host.ts'
 
 const release = someReleases.at(-1)
 
-describe.skipIf(release === undefined)('the script of the journal, with a real etcd', { timeout: 90_000 }, () => {
+describe.skipIf(release === undefined)('the script of the journal, with a real etcd', () => {
   let etcd: LocalEtcd
   let host: Awaited<ReturnType<typeof localHost>>
   let base: Awaited<ReturnType<typeof host.backUp>>
@@ -28,7 +28,7 @@ describe.skipIf(release === undefined)('the script of the journal, with a real e
     etcd = await startEtcd(release!.tarball, ['--heartbeat-interval=10', '--election-timeout=50'])
     host = await localHost(etcd)
     base = await host.backUp()
-  }, 60_000)
+  })
   afterAll(() => etcd.stop())
 
   const ranges = (): string[] => host.segments().map((name) => name.split('-').slice(1, 3).join('-'))

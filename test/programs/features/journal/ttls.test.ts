@@ -48,7 +48,7 @@ test('a lease ends in a revision that deletes all its keys and nothing else', ()
 
 const release = someReleases.at(-1)
 
-describe.skipIf(release === undefined)('the TTLs of a replay, with a real etcd', { timeout: 120_000 }, () => {
+describe.skipIf(release === undefined)('the TTLs of a replay, with a real etcd', () => {
   const [day, signal] = [86_400, new AbortController().signal]
   let etcd: LocalEtcd
   let kv: KvClient
@@ -65,7 +65,7 @@ describe.skipIf(release === undefined)('the TTLs of a replay, with a real etcd',
     // A run also reads the revision of the backup, and would spend its time on that lease.
     await etcd.etcdctl('put', 'plain', '1')
     base = { timeMs: Date.now(), ...(await host.backUp()) }
-  }, 60_000)
+  })
   afterEach(async () => {
     kv.close()
     await etcd.stop()

@@ -25,7 +25,7 @@ describe.skipIf(someReleases.length === 0)('the keys of Kubernetes in a real etc
   beforeAll(async () => {
     etcd = await startEtcd(someReleases.at(-1)?.tarball ?? '')
     kv = etcd.client()
-  }, 60_000)
+  })
   beforeEach(async () => {
     root = `/k8s.${++tests}/`
     await put('namespaces/shop', 'Namespace')

@@ -43,7 +43,7 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
   beforeAll(async () => {
     etcd = await startEtcd(tarball, ['--max-request-bytes=200000'])
     kv = etcd.client()
-  }, 60_000)
+  })
   afterAll(async () => {
     kv.close()
     await etcd.stop()

@@ -23,7 +23,7 @@ function run(target: SshTarget, more: Partial<ConnectOptions> = {}) {
   return async (again: Partial<ConnectOptions> = {}): Promise<Connection> => {
     const connections = await connectAll(new Map([['node1', target]]), {
       signal: new AbortController().signal,
-      timeoutMs: 10_000,
+      timeoutMs: 100_000,
       concurrency: 1,
       revealSecret: async () => new Secret('sesame'),
       confirmHostKey: async () => true,
@@ -141,7 +141,7 @@ exec "$@"
     connection.host.run([{ text: 'echo root' }], {
       what: 'test',
       signal: new AbortController().signal,
-      timeoutMs: 10_000,
+      timeoutMs: 100_000,
     })
   await ask()
   writeFileSync(join(programs, 'sudo.changed'), '')

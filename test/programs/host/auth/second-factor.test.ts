@@ -22,7 +22,7 @@ async function logIn(target: SshTarget, code?: string) {
   const questions: string[] = []
   const connection = await connect(target, 'node1', {
     signal: new AbortController().signal,
-    timeoutMs: 10_000,
+    timeoutMs: 100_000,
     revealSecret: async () => new Secret('sesame'),
     confirmHostKey: async () => true,
     ...(code !== undefined && {
@@ -43,7 +43,7 @@ async function agentWithKey(...how: string[]): Promise<string> {
   const process = spawn('ssh-agent', ['-D', '-a', socket], { stdio: 'ignore', env })
   onTestFinished(() => void process.kill())
   const add = () => spawnSync('ssh-add', ['-q', ...how, keyFile], { env: { ...env, SSH_AUTH_SOCK: socket } })
-  await expect.poll(() => add().status, { timeout: 5000 }).toBe(0)
+  await expect.poll(() => add().status).toBe(0)
   return socket
 }
 

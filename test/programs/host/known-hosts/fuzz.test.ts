@@ -9,12 +9,13 @@ import { expect, it } from 'vitest'
 import { DeployError } from '#base/errors.ts'
 import { knownHostName, matchesHost, parseKnownHosts } from '#host/known-hosts/entries.ts'
 import { applySshConfig } from '#host/ssh-config/apply.ts'
+import { isInstalled } from '../../../installed.ts'
 import { ed25519, line } from '../../../unit/host/known-hosts/host-keys.ts'
 import { sshTarget } from '../../../unit/host/target.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'fuzz-'))
 
-it('patterns match the same names as in OpenSSH', () => {
+it.skipIf(!isInstalled('ssh-keygen'))('patterns match the same names as in OpenSSH', () => {
   const word = fc.array(fc.constantFrom('a', 'b', '.', '*', '?', '**'), { minLength: 1, maxLength: 6 })
   const pattern = fc.tuple(fc.boolean(), word).map(([no, letters]) => `${no ? '!' : ''}${letters.join('')}`)
   const name = fc
@@ -26,7 +27,6 @@ it('patterns match the same names as in OpenSSH', () => {
       const text = line(patterns.join(','), ed25519)
       writeFileSync(file, text)
       const theirs = spawnSync('ssh-keygen', ['-F', host, '-f', file])
-      fc.pre(theirs.error === undefined)
       const [ours] = parseKnownHosts(text, file)
       expect(ours && matchesHost(ours, knownHostName(host, 22))).toBe(theirs.status === 0)
     }),
@@ -34,7 +34,7 @@ it('patterns match the same names as in OpenSSH', () => {
   )
 })
 
-it.skipIf(spawnSync('ssh', ['-V']).status !== 0)(
+it.skipIf(!isInstalled('ssh'))(
   'a random OpenSSH configuration and host name lead to a valid result or to a readable error',
   async () => {
     const file = join(folder, 'config')

@@ -14,6 +14,7 @@ import { remoteCommand } from '#host/shell/command.ts'
 import { composeRun, composeScript } from '#host/shell/compose.ts'
 import { runBlocks } from '#host/shell/run.ts'
 import type { CommandReport, Shell } from '#host/shell/shell.ts'
+import { advanceWhen, stopClock } from '../../../clock.ts'
 import { interpreters, localShell, runOptions } from '../../../unit/host/local-shell.ts'
 
 describe.each(interpreters)('run under %s', (interpreter) => {
@@ -150,8 +151,9 @@ it('waits for the end of stderr, which is a separate stream', async () => {
 })
 
 it('does not wait for background processes of a block', async () => {
-  const { durationMs } = await runBlocks(shell, [{ text: 'sleep 5 & :' }], runOptions())
-  expect(durationMs).toBeLessThan(3000)
+  const { blocks } = await runBlocks(shell, [{ text: 'sleep 600 & echo $!' }], runOptions())
+  // This fails if the process has ended.
+  expect(process.kill(Number(blocks[0]?.stdout))).toBe(true)
 })
 
 describe('a command is rejected', () => {
@@ -161,13 +163,17 @@ describe('a command is rejected', () => {
   })
 
   it('at its deadline, with its stderr', async () => {
-    const running = runBlocks(shell, [{ text: 'echo waiting for godot >&2; sleep 5' }], runOptions({ timeoutMs: 300 }))
+    stopClock()
+    const began = join(await mkdtemp(join(tmpdir(), 'deadline-')), 'began')
+    const block = { text: 'echo waiting for godot >&2; touch "$1"; sleep 30', args: [began] }
+    const running = runBlocks(shell, [block], runOptions({ timeoutMs: 300 }))
+    void advanceWhen(() => existsSync(began), 300)
     await expect(running).rejects.toMatchObject({ host: 'here', answered: 'waiting for godot', exitCode: 1 })
   })
 
   it('after an abort, even before the command started', async () => {
     const abort = new AbortController()
-    const running = runBlocks(shell, [{ text: 'sleep 5' }], runOptions({ signal: abort.signal }))
+    const running = runBlocks(shell, [{ text: 'sleep 30' }], runOptions({ signal: abort.signal }))
     setTimeout(() => abort.abort(), 100)
     await expect(running).rejects.toMatchObject({ exitCode: 130 })
     await expect(runBlocks(shell, [{ text: ':' }], runOptions({ signal: abort.signal }))).rejects.toMatchObject({
@@ -194,7 +200,7 @@ it('reports the purpose and the result of every command', async () => {
   const watched: Shell = { ...shell, onCommand: (report) => reports.push(report) }
   await runBlocks(watched, [{ text: ':' }], runOptions({ what: 'read the host' }))
   await runBlocks(watched, [{ text: ':' }, { text: 'exit 7' }], runOptions())
-  await runBlocks(watched, [{ text: 'sleep 5' }], runOptions({ timeoutMs: 100 })).catch(() => {})
+  await runBlocks(watched, [{ text: 'sleep 30' }], runOptions({ timeoutMs: 100 })).catch(() => {})
   expect(reports).toMatchObject([
     { host: 'here', what: 'read the host', code: 0, durationMs: expect.any(Number) },
     { what: 'test', code: 7 },

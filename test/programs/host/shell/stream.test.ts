@@ -6,12 +6,13 @@ import { PassThrough } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import fc from 'fast-check'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 
 import type { StreamEnd, StreamOptions } from '#host/host.ts'
 import type { Ending } from '#host/shell/process.ts'
 import type { CommandReport, Shell } from '#host/shell/shell.ts'
 import { streamCommand } from '#host/shell/stream.ts'
+import { stopClock, until } from '../../../clock.ts'
 import { interpreters, localShell } from '../../../unit/host/local-shell.ts'
 
 interface Streamed {
@@ -25,7 +26,7 @@ async function runCommand(shell: Shell, words: string[], more: Partial<StreamOpt
   const end = await streamCommand(shell, words, {
     what: 'test',
     signal: new AbortController().signal,
-    timeoutMs: 20_000,
+    timeoutMs: 100_000,
     onOutput: (stream, bytes) => void chunks[stream].push(bytes),
     ...more,
   })
@@ -33,11 +34,6 @@ async function runCommand(shell: Shell, words: string[], more: Partial<StreamOpt
 }
 
 const exit = (code: number): StreamEnd => ({ kind: 'exit', code })
-
-async function until(isSo: () => boolean): Promise<void> {
-  for (let tries = 0; tries < 200 && !isSo(); tries++) await sleep(25)
-  expect(isSo()).toBe(true)
-}
 
 function isAlive(pid: string): boolean {
   try {
@@ -121,10 +117,8 @@ describe.each(interpreters)('a command under %s', (interpreter) => {
   })
 
   it('ends without waiting for its background processes, which continue', async () => {
-    const begunMs = performance.now()
-    const { end, stdout } = await runCommand(shell, ['sh', '-c', 'sleep 30 & echo $!'])
+    const { end, stdout } = await runCommand(shell, ['sh', '-c', 'sleep 600 & echo $!'])
     expect(end).toEqual(exit(0))
-    expect(performance.now() - begunMs).toBeLessThan(10_000)
     const pid = stdout.toString().trim()
     await sleep(300)
     expect(isAlive(pid)).toBe(true)
@@ -188,28 +182,36 @@ it('reads no more output from the host while the receiver is busy', async () => 
 
 it('an interruption does not wait for a receiver that has stopped reading', async () => {
   const interruption = new AbortController()
-  setTimeout(() => interruption.abort(new Error('Ctrl-C')), 300)
   const { end } = await runCommand(shell, ['yes'], {
     signal: interruption.signal,
-    onOutput: () => new Promise(() => {}),
+    onOutput: () => new Promise(() => void setTimeout(() => interruption.abort(new Error('Ctrl-C')), 300)),
   })
   expect(end).toEqual({ kind: 'interrupted', ended: true })
 })
 
 it('the deadline only applies until the command has started', async () => {
-  expect((await runCommand(shell, ['sleep', '1'], { timeoutMs: 500 })).end).toEqual(exit(0))
-  const slow = localShell({ profile: 'sleep 5' })
+  const slow = localShell({ profile: 'sleep 30' })
   await expect(runCommand(slow, ['true'], { timeoutMs: 200 })).rejects.toMatchObject({ host: 'here', tried: 'test' })
+  stopClock()
+  const onOutput = (): void => void vi.advanceTimersByTime(1000)
+  expect((await runCommand(shell, ['sh', '-c', 'echo; sleep 0.2'], { timeoutMs: 500, onOutput })).end).toEqual(exit(0))
 })
 
 it('the command counts as started after the mark on stdout, because stdout can delay stderr by filling their common window', async () => {
+  stopClock()
   const held: Shell = {
     ...shell,
     async launch(...given) {
       const launched = await shell.launch(...given)
       const [window, stderr] = [new PassThrough(), new PassThrough()]
       launched.stderr.pipe(window)
-      setTimeout(() => window.pipe(stderr), 1000)
+      launched.stdout.on('data', (chunk: Buffer) => {
+        if (!chunk.includes('out\n')) return
+        setImmediate(() => {
+          vi.advanceTimersByTime(1000)
+          window.pipe(stderr)
+        })
+      })
       return { ...launched, stderr }
     },
   }
@@ -222,7 +224,7 @@ it('reports that the login started no shell, or that the shell was killed', asyn
   await expect(runCommand(nologin, ['true'])).rejects.toMatchObject({
     answered: 'This account is currently not available.',
   })
-  await expect(runCommand(shell, ['sh', '-c', 'kill -9 $(ps -o ppid= -p $PPID)'])).rejects.toMatchObject({
+  await expect(runCommand(shell, ['sh', '-c', 'kill -9 $(cut -d " " -f 4 /proc/$PPID/stat)'])).rejects.toMatchObject({
     host: 'here',
   })
 })

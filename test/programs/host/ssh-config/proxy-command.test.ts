@@ -8,6 +8,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 
 import { throughCommand } from '#host/ssh-config/proxy-command.ts'
 import type { Reached } from '#host/ssh-config/reach.ts'
+import { isInstalled } from '../../../installed.ts'
 import { sshTarget } from '../../../unit/host/target.ts'
 
 /** Prints the first line of an sshd, then runs for a long time even if stdin is closed. Writes its process ID and that of its child to a file. */
@@ -45,7 +46,7 @@ function ps(...words: string[]): string {
   return spawnSync('ps', words, { encoding: 'utf8' }).stdout.trim()
 }
 
-describe('a ProxyCommand', () => {
+describe.skipIf(!isInstalled('ps'))('a ProxyCommand', () => {
   it('runs in its own session, so that Ctrl-C does not end it', async () => {
     const notes = notesFile()
     const { socket } = await begin(stubborn(notes))

@@ -3,7 +3,7 @@ import { createServer as createHttps, type Server as HttpsServer } from 'node:ht
 import { connect, createServer, type AddressInfo, type Server } from 'node:net'
 import { gzipSync } from 'node:zlib'
 
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect, test, vi } from 'vitest'
 
 import { DeployError } from '#base/errors.ts'
 import type { Connection, Host } from '#host/host.ts'
@@ -109,11 +109,11 @@ test('names the setting to change if the member rejects the host name of the req
 
 test('does not wait long for a member that accepts a connection, but never answers', async () => {
   const { of, node } = clusterAt(await listening(createServer(() => {})), await listening(secure(peer)), 'mutual')
-  const begunMs = performance.now()
+  const deadlines = vi.spyOn(AbortSignal, 'timeout')
   const observed = await observeWire(of, node, forwarding, withAdmin)
   expect(observed.server).toEqual({ kind: 'not-seen', why: 'no answer within 3 s' })
   expect(observed.peer.kind).toBe('served')
-  expect(performance.now() - begunMs).toBeLessThan(5000)
+  expect(Math.max(...deadlines.mock.calls.flat())).toBe(3000)
 })
 
 test('a timeout of a direct connection does not end the process', async () => {

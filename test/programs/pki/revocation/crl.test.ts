@@ -17,7 +17,7 @@ describe('makeCrl', () => {
     expect(text).toContain('No Revoked Certificates')
     expect(text).toMatch(/X509v3 CRL Number:\s+200\n/)
     expect(text).toContain('Next Update: Feb  3 04:05:06 2051 GMT')
-    expect(text).toContain('Issuer: CN = etcd CA prod 1')
+    expect(text).toMatch(/Issuer: CN ?= ?etcd CA prod 1/)
   })
 
   test('one CRL contains serials of several CAs, each with its reason', async () => {

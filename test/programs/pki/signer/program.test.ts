@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { describe, expect, test } from 'vitest'
@@ -8,6 +8,8 @@ import type { Signer } from '#inventory/model.ts'
 import { matchesKey } from '#pki/certificate.ts'
 import { readCrl } from '#pki/revocation/read-crl.ts'
 import { differsFromSigner } from '#pki/signer/differs.ts'
+import { advanceWhen, stopClock } from '../../../clock.ts'
+import { isInstalled } from '../../../installed.ts'
 import { notBefore } from '../../../unit/pki/samples.ts'
 import { companyCa, withExtensions } from '../../../unit/pki/signer/company-ca.ts'
 import { admin, reopened, server, signedStore, signerOf } from '../../../unit/pki/signer/signed-store.ts'
@@ -120,9 +122,11 @@ describe('a program that signs', () => {
     })
   })
 
-  test('and hangs is killed with its children', async () => {
-    const signWith = ['sh', '-c', 'sleep 60 & echo $! >child; wait']
+  test.skipIf(!isInstalled('ps'))('and hangs is killed with its children', async () => {
+    const signWith = ['sh', '-c', 'sleep 600 & echo $! >child; touch began; wait']
     const store = await signedStore({ ...signer, signWith, timeoutMs: 2000 })
+    stopClock()
+    void advanceWhen(() => existsSync(join(signer.folder, 'began')), 2000)
     await expect(store.issue([server])).rejects.toThrow('did not finish within 2 s')
     const ps = ['-o', 'stat=', '-p', readFileSync(join(signer.folder, 'child'), 'utf8').trim()]
     // Without an init process, a killed orphan stays a zombie.

@@ -47,13 +47,13 @@ async function hostWith([program, ...args]: readonly [string, ...string[]], { on
         if (performance.now() >= endMs) writeFileSync(finished, '')
       }
       const script = { text: `PATH=${folder}:$PATH\n${text}`, args: words }
-      const { blocks } = await runBlocks(localShell(), [script], runOptions({ onProgress, timeoutMs: 30_000 }))
+      const { blocks } = await runBlocks(localShell(), [script], runOptions({ onProgress, timeoutMs: 100_000 }))
       return { ...blocks[0], totals: [...totals] }
     },
   }
 }
 
-describe.skipIf(!existsSync('/proc/self/clear_refs'))('a large database', { concurrent: true, timeout: 60_000 }, () => {
+describe.skipIf(!existsSync('/proc/self/clear_refs'))('a large database', { concurrent: true }, () => {
   test('shows how far it is loaded, and gets more time than the deadline for that', async (context) => {
     const { access, run } = await hostWith(reads, context)
     const ran = await run(startMember, ['10', '/nowhere', '', ...access], 11_000)

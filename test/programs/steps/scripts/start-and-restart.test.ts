@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdir, readFile, readdir, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, readdir, rename, symlink, writeFile } from 'node:fs/promises'
 import { connect, createServer, type AddressInfo } from 'node:net'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
@@ -13,6 +13,7 @@ import { startLearner } from '#features/members/add-steps.ts'
 import { upgradeMember } from '#features/upgrade/steps.ts'
 import type { FilePut } from '#host/host.ts'
 import { restartMember, restartStuckMember, startMember } from '#steps/scripts/start-and-restart.ts'
+import { until } from '../../../clock.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../../unit/steps/local-script.ts'
 
 /**
@@ -53,10 +54,13 @@ esac`
 
 let folder: string
 let env: string
+/** In seconds. Only a test that waits for the deadline shortens it. */
+let deadline: string
 
 beforeEach(async () => {
   folder = await temporaryFolder(onTestFinished)
   env = join(folder, 'etcd.env')
+  deadline = '90'
   await mkdir(join(folder, 'bin'))
   const at = (text: string): string => `HOST=${folder}\n${text}`
   await putPrograms(join(folder, 'bin'), {
@@ -87,11 +91,11 @@ async function restartWith(settings: string, text: string, first: string[], peer
   const group = execFileSync('id', ['-gn']).toString().trim()
   const content = { kind: 'bytes' as const, bytes, sha256: createHash('sha256').update(bytes).digest('hex') }
   const file: FilePut = { path: env, content, mode: 0o640, owner: userInfo().username, group }
-  const args = [...first, env, ...memberArguments('3'), peers]
+  const args = [...first, env, ...memberArguments(), peers]
   return withStates(await runHere({ text, args, files: [file] }, join(folder, 'bin')))
 }
 
-function memberArguments(deadline: string): string[] {
+function memberArguments(): string[] {
   const access = ['etcd', join(folder, 'bin', 'etcdctl'), 'ca', 'cert', 'key', 'http://127.0.0.1:2379']
   return [deadline, join(folder, 'previous'), 'http://10.0.0.2:2379,http://10.0.0.3:2379', ...access]
 }
@@ -102,7 +106,7 @@ function withStates<T extends { stdout: string }>(ran: T): T & { states: string[
 }
 
 async function start() {
-  return withStates(await runHere({ text: startMember, args: memberArguments('3') }, join(folder, 'bin')))
+  return withStates(await runHere({ text: startMember, args: memberArguments() }, join(folder, 'bin')))
 }
 
 async function calls(pattern: RegExp): Promise<string[]> {
@@ -206,14 +210,15 @@ describe.skipIf(process.platform !== 'linux')(
   () => {
     test('becomes ready after the others delete an empty range', async () => {
       const { code, states } = withStates(
-        await runHere({ text: startMember, args: memberArguments('20') }, join(folder, 'bin')),
+        await runHere({ text: startMember, args: memberArguments() }, join(folder, 'bin')),
       )
       expect({ code, states }).toEqual({ code: 0, states: ['starting', 'waiting for peers', 'healthy'] })
       expect((await calls(/del/))[0]).toMatch(/ del --range (\S+) \1$/)
     })
 
     test('causes no delete request if there are no other members', async () => {
-      const [deadline = '', previous = '', , ...access] = memberArguments('3')
+      deadline = '3'
+      const [, previous = '', , ...access] = memberArguments()
       const { code } = await runHere(
         { text: startMember, args: [deadline, previous, '', ...access] },
         join(folder, 'bin'),
@@ -223,16 +228,19 @@ describe.skipIf(process.platform !== 'linux')(
     })
 
     test('gets more time as a learner while its data grows', async () => {
+      deadline = '3'
       const data = join(folder, 'data')
       await mkdir(join(data, 'member', 'snap'), { recursive: true })
       const pid = await processWith('', { ETCD_DATA_DIR: data })
       await writeFile(join(folder, 'pid'), pid)
       await putPrograms(join(folder, 'bin'), { etcdctl: 'exit 1' })
-      const grows = setTimeout(() => void writeFile(join(data, 'member', 'snap', 'db'), randomBytes(2 ** 21)), 500)
-      onTestFinished(() => clearTimeout(grows))
+      await writeFile(join(folder, 'db'), randomBytes(2 ** 21))
+      void until(async () => (await calls(/show/)).length > 3).then(() =>
+        rename(join(folder, 'db'), join(data, 'member/snap/db')),
+      )
       const began = performance.now()
       const { code, states } = withStates(
-        await runHere({ text: startLearner, args: memberArguments('3') }, join(folder, 'bin')),
+        await runHere({ text: startLearner, args: memberArguments() }, join(folder, 'bin')),
       )
       expect(code).toBe(1)
       expect(states.slice(0, 2)).toEqual(['starting', 'waiting for peers'])
@@ -245,7 +253,7 @@ describe.skipIf(process.platform !== 'linux')(
 /** Starts a process with these listen URLs in its environment. It does not really listen. */
 async function processWith(listens: string, more: Record<string, string> = {}): Promise<string> {
   const env = { ...process.env, ETCD_LISTEN_CLIENT_URLS: listens, ...more }
-  const child = spawn('sleep', ['60'], { env, stdio: 'ignore' })
+  const child = spawn('sleep', ['600'], { env, stdio: 'ignore' })
   onTestFinished(() => void child.kill())
   await once(child, 'spawn')
   return String(child.pid)
@@ -263,6 +271,7 @@ describe.skipIf(process.platform !== 'linux')('a restart after which the member 
   })
 
   test('waits for the member with its previous files also on systemd 219, which counts no restarts', async () => {
+    deadline = '3'
     const at = (text: string): string => `HOST=${folder}\n${text}`
     // With the previous files, only the first read fails.
     const reads = `grep -q unwell "$HOST/etcd.env" && exit 1
@@ -338,6 +347,7 @@ describe.skipIf(process.platform !== 'linux')('a restart after which the member 
   })
 
   test('fails and restores the previous files if the member is healthy but cannot connect to a peer', async () => {
+    deadline = '3'
     const peers = `${await peer('node2', true)} ${await peer('node3', false)}`
     const { code, stdout, states } = await restartWith('wanted', restartMember, [''], peers)
     expect(code).toBe(1)
@@ -356,6 +366,7 @@ describe.skipIf(process.platform !== 'linux')('the last member with the old mino
     restartWith(settings, upgradeMember, ['yes', join(folder, 'next'), join(folder, 'sums'), ''])
 
   test('is not rolled back while it runs, because the previous release would refuse the cluster', async () => {
+    deadline = '3'
     await writeFile(join(folder, 'slow'), '1000\n')
     const { code, states, stdout } = await upgrade('next')
     expect({ code, states }).toEqual({ code: 1, states: ['stopping', 'running, not healthy yet'] })
@@ -386,6 +397,7 @@ describe.skipIf(process.platform !== 'linux')('the last member with the old mino
 
 describe.skipIf(process.platform !== 'linux')('a member that still loads its data at the deadline', () => {
   test('keeps running with its new files', async () => {
+    deadline = '3'
     await writeFile(join(folder, 'loads'), '')
     const { code, stdout, states } = await restart('wanted')
     expect(code).toBe(1)
@@ -397,7 +409,7 @@ describe.skipIf(process.platform !== 'linux')('a member that still loads its dat
 
 describe.skipIf(process.platform !== 'linux')('a member that runs, but is not healthy', () => {
   const stuck = async (peers = '') =>
-    withStates(await runHere({ text: restartStuckMember, args: [...memberArguments('3'), peers] }, join(folder, 'bin')))
+    withStates(await runHere({ text: restartStuckMember, args: [...memberArguments(), peers] }, join(folder, 'bin')))
 
   test('is not restarted if it only needs some seconds', async () => {
     await writeFile(join(folder, 'slow'), '1\n')
@@ -415,6 +427,7 @@ describe.skipIf(process.platform !== 'linux')('a member that runs, but is not he
   })
 
   test('fails if it cannot connect to a peer after the restart either', async () => {
+    deadline = '3'
     await writeFile(join(folder, 'hangs'), '')
     const { code, stdout } = await stuck(await peer('node2', false))
     expect(code).toBe(1)

@@ -10,6 +10,7 @@ import type { FoundProcess } from '#found/processes.ts'
 import type { Node } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { seededRandom, testSeed } from '../../../instruments/seeded.ts'
+import { isLongRun } from '../../../long-run.ts'
 import { compared, newCa, started, tlsFiles, usualFlags } from './compared.ts'
 import { survey } from './samples.ts'
 
@@ -70,9 +71,8 @@ const subjects: [RegExp, RegExp][] = [
   [/^config-file$/, /configuration file/],
 ]
 
-test.each(['3.3.25', '3.4.23', '3.4.45', '3.5.16', '3.5.30', '3.6.17', '3.7.4'])(
+test.each(isLongRun ? ['3.3.25', '3.4.23', '3.4.45', '3.5.16', '3.5.30', '3.6.17', '3.7.4'] : ['3.6.17'])(
   'each setting of etcd %s is kept or reported',
-  { timeout: 60_000 },
   async (version) => {
     const table = [
       ...Object.entries<Flag>(flags).filter(([name, flag]) => name !== 'version' && hasFlag(flag, version)),

@@ -53,7 +53,7 @@ test('a state has no key in plain text, and no file outside its directories', as
   await expect(ana.vault.seal(outside, state.files, state.key)).rejects.toMatchObject({ code: 'state-not-stored' })
 })
 
-test('guessable passphrases are refused, and generated ones are not', { timeout: 60_000 }, () => {
+test('guessable passphrases are refused, and generated ones are not', () => {
   for (const weak of [
     '',
     'Summer2026!',

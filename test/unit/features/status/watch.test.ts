@@ -71,7 +71,7 @@ test('without a terminal, prints the status only after a change, and ends at Ctr
   expect(health.filter((each, index) => each !== health[index - 1])).toEqual(['healthy', 'unreachable', 'healthy'])
   expect(connects[0]).toBe('node1,node2,node3')
   expect(new Set(connects.slice(1))).toEqual(new Set(['node2']))
-}, 30_000)
+})
 
 test('reconnects without questions, and with the same record of failed logins', async () => {
   const { isTTY } = process.stdin
@@ -92,7 +92,7 @@ test('reconnects without questions, and with the same record of failed logins', 
   expect(again?.askPerson).toBeUndefined()
   expect(again?.attempts).toBeDefined()
   expect(again?.attempts).toBe(first?.attempts)
-}, 30_000)
+})
 
 test('prints the time and the table', async () => {
   const { code, stdout } = await toldBy(['status', '--watch', file], interrupt)

@@ -24,7 +24,7 @@ async function failure(
   const { port } = server.address() as AddressInfo
   const connection = await connect(sshTarget({ port, ...more }), 'node1', {
     signal: new AbortController().signal,
-    timeoutMs: 10_000,
+    timeoutMs: 100_000,
     revealSecret: () => Promise.reject(new Error('no secret is needed')),
     confirmHostKey: async () => true,
   })

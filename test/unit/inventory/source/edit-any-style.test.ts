@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { editInventory, type InventoryEdit } from '#inventory/source/edit.ts'
+import { runs } from '../../../long-run.ts'
 import { applied } from '../moves.ts'
 import { file, isWithin, read, root, sourceOf, word, type Tree } from './any-style.ts'
 
@@ -29,7 +30,7 @@ test('the edited source has the new values in any style', () => {
       for (const mark of ['/* x */', '// x']) expect(text.split(mark).length - 1).toBe(source.split(mark).length - 1)
       if (changes.length === 0) expect(isWithin(source, text)).toBe(true)
     }),
-    { numRuns: 500 },
+    { numRuns: runs(500) },
   )
 })
 

@@ -5,6 +5,7 @@ import type { Cluster } from '#inventory/model.ts'
 import { addressesOf, wished, type Move } from '#inventory/move.ts'
 import { canonicalAddress } from '#inventory/network/address.ts'
 import { moveEdits } from '#inventory/source/move-edits.ts'
+import { runs } from '../../../long-run.ts'
 import { applied, endpointsOf, moveBy, moveTo } from '../moves.ts'
 import { minimal, resolved, withNode } from '../samples.ts'
 
@@ -203,7 +204,7 @@ test('the edited inventory has the new endpoints, and everything else stays the 
         nodes: after.nodes.with(1, settled),
       }).toEqual(before)
     }),
-    { numRuns: 150 },
+    { numRuns: runs(150) },
   )
 })
 
@@ -222,7 +223,7 @@ test('each edit has an effect and names the current value, and the edited invent
         expect(effectOf(rest, move)).not.toEqual(effectOf(edited, move))
       }
     }),
-    { numRuns: 50 },
+    { numRuns: runs(50) },
   )
 })
 

@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { removeFromSource } from '#inventory/source/remove.ts'
+import { runs } from '../../../long-run.ts'
 import { file, isWithin, read, root, sourceOf, type Tree } from './any-style.ts'
 
 /** `«»` mark the text that must be removed. */
@@ -91,7 +92,7 @@ test('in any style, only the key is removed and nothing is added', () => {
       expect(read(text)).toEqual(less(value, path))
       expect(isWithin(text, source)).toBe(true)
     }),
-    { numRuns: 500 },
+    { numRuns: runs(500) },
   )
 })
 

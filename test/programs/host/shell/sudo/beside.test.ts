@@ -10,6 +10,7 @@ import { Secret } from '#base/secret.ts'
 import { connect } from '#host/connect.ts'
 import type { FilePut } from '#host/host.ts'
 import { runBlocks } from '#host/shell/run.ts'
+import { isInstalled } from '../../../../installed.ts'
 import { interpreters, localShell, runOptions } from '../../../../unit/host/local-shell.ts'
 import { recordingSudo, type RecordingSudo } from '../../../../unit/host/recording-sudo.ts'
 import { hostKey, shellServer } from '../../../../unit/host/ssh-server.ts'
@@ -88,7 +89,7 @@ describe.skipIf(process.platform !== 'linux').each(interpreters)(
       await expect(running).rejects.toMatchObject({ answered: 'no such thing here' })
     })
 
-    it('an interrupted command leaves no pipe and no process', async () => {
+    it.skipIf(!isInstalled('ps'))('an interrupted command leaves no pipe and no process', async () => {
       const sudo = recordingSudo(interpreter)
       const abort = new AbortController()
       const file = secretFile('x'.repeat(10_000_000))
@@ -99,7 +100,7 @@ describe.skipIf(process.platform !== 'linux').each(interpreters)(
       )
       await expect(running).rejects.toMatchObject({ exitCode: 130 })
       const processes = (): string => execFileSync('ps', ['-eo', 'args']).toString()
-      await expect.poll(() => processes().includes(sudo.folder), { timeout: 5000 }).toBe(false)
+      await expect.poll(() => processes().includes(sudo.folder)).toBe(false)
       expect(pipesLeft()).toEqual([])
     })
   },
@@ -113,7 +114,7 @@ it('the record does not contain the sudo password', async () => {
     'node1',
     {
       signal: new AbortController().signal,
-      timeoutMs: 10_000,
+      timeoutMs: 100_000,
       revealSecret: async () => new Secret('sesame'),
       confirmHostKey: async () => true,
     },

@@ -39,15 +39,18 @@ function pass(script: string, turn = async (): Promise<Turn> => ({ kind: 'try', 
 }
 
 it.each([
-  ['when sudo asks, even if late', 'sleep 0.1; printf %s "$p" >&2; read -r x; [ "$x" = sesame ] && echo "$r"; sleep 1'],
+  [
+    'when sudo asks, even if late',
+    'sleep 0.1; printf %s "$p" >&2; read -r x; [ "$x" = sesame ] && echo "$r"; sleep 30',
+  ],
   [
     'if the prompt arrives in pieces',
-    `printf password- >&2; sleep 0.1; printf '%s-ops:' ${token} >&2; read -r x; echo "$r"; sleep 1`,
+    `printf password- >&2; sleep 0.1; printf '%s-ops:' ${token} >&2; read -r x; echo "$r"; sleep 30`,
   ],
   ['only if sudo asks for it', 'echo "$r"; if read -r x; then kill -9 $$; fi'],
   [
     'after other output of sudo and of the profile',
-    'echo Welcome; echo "We trust you" >&2; printf %s "$p" >&2; read -r x; echo "$r"; sleep 1',
+    'echo Welcome; echo "We trust you" >&2; printf %s "$p" >&2; read -r x; echo "$r"; sleep 30',
   ],
 ])('sends the password %s', async (_, script) => {
   await expect(pass(script)).resolves.toBeUndefined()
@@ -55,7 +58,7 @@ it.each([
 
 it('sends a wrong password only once', async () => {
   const script =
-    'printf %s "$p" >&2; read -r x; printf "Sorry, try again.\\n%s" "$p" >&2; read -r x && echo "$r"; sleep 5'
+    'printf %s "$p" >&2; read -r x; printf "Sorry, try again.\\n%s" "$p" >&2; read -r x && echo "$r"; sleep 30'
   await expect(pass(script)).rejects.toMatchObject({
     message: 'sudo refused the password',
     answered: 'Sorry, try again.',
@@ -64,7 +67,7 @@ it('sends a wrong password only once', async () => {
 })
 
 it('names the account whose password sudo wants', async () => {
-  const script = `printf password-${token}-root: >&2; read -r x; printf 'Sorry, try again.\\npassword-${token}-root:' >&2; sleep 5`
+  const script = `printf password-${token}-root: >&2; read -r x; printf 'Sorry, try again.\\npassword-${token}-root:' >&2; sleep 30`
   await expect(pass(script)).rejects.toMatchObject({
     message: 'sudo wants the password of root, not of ops',
     answered: 'Sorry, try again.',
@@ -92,10 +95,10 @@ it('the list of rules shows that sudo asks for a password because it allows no s
 
 describe('a sudo password that hosts share', () => {
   it.each<[string, string, Outcome]>([
-    ['an accepted password', 'printf %s "$p" >&2; read -r x; echo "$r"; sleep 1', 'right'],
+    ['an accepted password', 'printf %s "$p" >&2; read -r x; echo "$r"; sleep 30', 'right'],
     [
       'a password that sudo asks for again',
-      'printf %s "$p" >&2; read -r x; printf %s "$p" >&2; read -r x; sleep 5',
+      'printf %s "$p" >&2; read -r x; printf %s "$p" >&2; read -r x; sleep 30',
       'wrong',
     ],
     [
@@ -110,7 +113,7 @@ describe('a sudo password that hosts share', () => {
   })
 
   it('is not tried if another host refused it', async () => {
-    const script = 'printf %s "$p" >&2; read -r x && echo "$r"; sleep 5'
+    const script = 'printf %s "$p" >&2; read -r x && echo "$r"; sleep 30'
     await expect(pass(script, async () => ({ kind: 'refused', at: 'node3' }))).rejects.toMatchObject({
       host: 'node1',
       message: 'the sudo password was not tried here, because node3 refused it',

@@ -15,6 +15,7 @@ vi.mock('#features/past/read-snapshot.ts', () => ({
   isLarge: () => false,
   readSnapshot: () => Promise.resolve(),
 }))
+vi.stubEnv('TZ', 'UTC')
 
 const of = cluster({ backup: { every: '6h', journal: '1m' } })
 const timeOf = (hour: number): string => `2026-01-01T0${hour}-00-00Z`
