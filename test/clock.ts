@@ -33,6 +33,31 @@ export async function until(isSo: () => boolean | Promise<boolean>): Promise<voi
 /** Advances a stopped clock once `isSo`, and this process has read what had arrived by then. */
 export async function advanceWhen(isSo: () => boolean, ms: number): Promise<void> {
   await until(isSo)
-  await realSleep(50)
+  // Each sleep takes at least one turn of the event loop, in which data can pass one pipe or socket.
+  for (let turn = 0; turn < 20; turn++) await realSleep(2)
   vi.advanceTimersByTime(ms)
+}
+
+/** Ends each sleep of node:timers/promises at once, and adds its time to `performance.now()`. Deadlines stay real. */
+export function skipSleeps(): void {
+  const realNow = performance.now.bind(performance)
+  let skippedMs = 0
+  const spies = [
+    vi.spyOn(performance, 'now').mockImplementation(() => realNow() + skippedMs),
+    vi.spyOn(timers, 'setTimeout').mockImplementation((ms = 0, value, options) => {
+      skippedMs += ms
+      return timers.setImmediate(value, options)
+    }),
+  ]
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    for (const spy of spies) spy.mockRestore()
+    syncBuiltinESMExports()
+  })
+}
+
+/** Returns a function for the processor time since this call. Unlike the elapsed time, that does not grow on a busy machine. */
+export function cpuStopwatch(): () => number {
+  const began = process.cpuUsage()
+  return () => process.cpuUsage(began).user / 1000
 }

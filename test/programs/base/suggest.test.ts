@@ -1,11 +1,9 @@
 import { execFileSync } from 'node:child_process'
 
 import fc from 'fast-check'
-import { afterEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 
-import { storedSuggestion, suggest, suggestFor } from '#base/suggest.ts'
-
-afterEach(() => suggestFor(undefined))
+import { storedSuggestion, suggest } from '#base/suggest.ts'
 
 test('a shell and the reader of records both get the arguments back', () => {
   const word = fc.string({ unit: fc.constantFrom(...' \'"\\$`;*~#\naä'.split('')) })

@@ -71,7 +71,7 @@ describe('an SSH password that seven hosts share', () => {
 describe('a sudo password that three hosts share', () => {
   const fakeSudo = `#!/bin/sh
 prompt=$3; shift 3
-printf %s "$prompt" >&2; IFS= read -r given; echo "$given" >>"$0.tried"
+printf %s "$prompt" >&2; printf x >>"$0.asked"; IFS= read -r given; echo "$given" >>"$0.tried"
 [ "$given" = sesame ] || { sleep 0.3; printf 'Sorry, try again.\\n%s' "$prompt" >&2; IFS= read -r given; exit 1; }
 exec "$@"
 `
@@ -98,7 +98,9 @@ exec "$@"
     expect(hosts).toHaveLength(3)
     if (text.includes('.first')) {
       stopClock()
-      void advanceWhen(() => existsSync(join(folder, 'sudo.first')), timeoutMs)
+      const allWait = () =>
+        existsSync(join(folder, 'sudo.first')) && readFileSync(join(folder, 'sudo.asked')).length === 3
+      void advanceWhen(allWait, timeoutMs)
     }
     const ran = await Promise.allSettled(
       hosts.map((host) => host.run([{ text: 'echo root' }], { what: 'test', signal, timeoutMs })),

@@ -1,9 +1,10 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 
 import { openWeb, type Web } from '#binaries/download.ts'
+import { stopClock } from '../../clock.ts'
 import { failure } from './failure.ts'
 import { closedServer, release, serve, serveFiles, sha256, temporaryFolder } from './fakes.ts'
 
@@ -85,23 +86,20 @@ describe('download', () => {
   })
 
   test('a download from a slow server succeeds', async () => {
+    const parts = [0, 50, 100, 150].map((at) => tarball.subarray(at, at === 150 ? undefined : at + 50))
+    let sendNext = (): unknown => undefined
     const { origin } = await serve((_, response) => {
-      const parts = [
-        tarball.subarray(0, 50),
-        tarball.subarray(50, 100),
-        tarball.subarray(100, 150),
-        tarball.subarray(150),
-      ]
-      const timer = setInterval(() => {
-        const part = parts.shift()
-        if (part !== undefined) response.write(part)
-        else {
-          clearInterval(timer)
-          response.end()
-        }
-      }, 120)
+      sendNext = () => (parts.length > 0 ? response.write(parts.shift()) : response.end())
+      sendNext()
     })
-    expect((await save(`${origin}/etcd.tar.gz`, { stallMs: 350 })).content).toEqual(tarball)
+    const path = join(await temporaryFolder(), 'file')
+    const slow = await web({ stallMs: 350 })
+    stopClock()
+    await slow.save(`${origin}/etcd.tar.gz`, path, () => {
+      vi.advanceTimersByTime(120)
+      sendNext()
+    })
+    expect(await readFile(path)).toEqual(tarball)
   })
 
   test('the error for a refused connection shows the URL without the login, and the next steps', async () => {

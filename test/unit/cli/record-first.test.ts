@@ -8,13 +8,11 @@ import { changeIp } from '#features/addresses/command.ts'
 import { memberReplace } from '#features/members/replace.ts'
 import { upgrade } from '#features/upgrade/command.ts'
 import { upgradeProbe } from '#features/upgrade/probe.ts'
-import { connectAll } from '#host/connect.ts'
+import * as connect from '#host/connect.ts'
 import { loadInventory } from '#inventory/load.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { readOperation } from '#state/record-file.ts'
 import { FakeCluster } from './fake-cluster.ts'
-
-vi.mock('#host/connect.ts')
 
 const inventory = `export default {
   cluster: 'prod',
@@ -43,7 +41,7 @@ beforeEach(async () => {
   file = join(directory, 'inventory.ts')
   writeFileSync(file, inventory)
   fake = new FakeCluster(await loadInventory(file, { connects: false }))
-  vi.mocked(connectAll).mockImplementation(async (targets) => fake.connections(targets.keys()))
+  vi.spyOn(connect, 'connectAll').mockImplementation(async (targets) => fake.connections(targets.keys()))
 })
 afterEach(() => {
   vi.restoreAllMocks()

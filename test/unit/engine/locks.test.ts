@@ -1,9 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 
 import { takeLocks, type Locks } from '#engine/locks.ts'
 import type { Connection, Fence, Host } from '#host/host.ts'
+import { skipWaits } from '../../clock.ts'
+
+beforeEach(skipWaits)
 
 const patienceMs = 40
 const names = ['b', 'c', 'a']

@@ -1,10 +1,11 @@
-import { expect, test, vi } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 
 import type { Stage } from '#engine/playbook.ts'
 import { converge } from '#engine/run.ts'
+import { skipSleeps } from '../../clock.ts'
 import { fewHosts, renewing, type FewHosts, type Read } from './few-hosts.ts'
 
-vi.mock('node:timers/promises', () => ({ setTimeout: () => Promise.resolve() }))
+beforeEach(skipSleeps)
 
 /** A stage whose step returns no changes while no member is healthy. */
 function needingMember(hosts: FewHosts, failedProbes: number): Stage<null, Read> {

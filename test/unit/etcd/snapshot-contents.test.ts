@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
 import { Crc32c } from '#etcd/snapshot/crc32c.ts'
 import { snapshotContents } from '#etcd/snapshot/snapshot-contents.ts'
+import { cpuStopwatch } from '../../clock.ts'
 import {
   atMeta,
   databaseFile,
@@ -211,7 +212,7 @@ test('changed bytes are either reported or give other values, and never make the
     pageSize: 512,
   })
   const change = fc.record({ at: fc.nat(pristine.length - 1), to: fc.constantFrom(0, 1, 2, 0x7f, 0xff) })
-  const begunMs = performance.now()
+  const cpuMs = cpuStopwatch()
   fc.assert(
     fc.property(fc.array(change, { minLength: 1, maxLength: 8 }), (changes) => {
       const file = Buffer.from(pristine)
@@ -225,5 +226,5 @@ test('changed bytes are either reported or give other values, and never make the
     }),
     { numRuns: 1000 },
   )
-  expect(performance.now() - begunMs).toBeLessThan(25_000)
+  expect(cpuMs()).toBeLessThan(25_000)
 })

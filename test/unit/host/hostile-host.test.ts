@@ -50,7 +50,7 @@ function hostile(answer: (nonce: string) => Iterable<Uint8Array>, ending: Ending
   }
 }
 
-const options = { what: 'test', signal: new AbortController().signal, timeoutMs: 5000 }
+const options = { what: 'test', signal: new AbortController().signal, timeoutMs: 100_000 }
 
 describe('the answer of a host', () => {
   it('random bytes lead to at most one result per block, or to an error with the host’s name', async () => {

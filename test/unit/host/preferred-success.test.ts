@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 
 import { preferredSuccess } from '#host/preferred-success.ts'
+import { skipWaits } from '../../clock.ts'
 
 const graceMs = 300
 
@@ -26,9 +27,10 @@ it.each([
   [['after 20: fails', 'after 0: fails'], undefined, 'at once'],
   [['after 20: fails', 'after 0: fails', 'after 60'], 2, 'at once'],
 ])('of %j, number %s is chosen, %s', async (texts, expected, when) => {
+  skipWaits()
   const begunMs = performance.now()
   expect(await preferredSuccess(texts.map(attempt), graceMs)).toBe(expected)
   const tookMs = performance.now() - begunMs
-  if (when === 'after the grace') expect(tookMs).toBeGreaterThanOrEqual(graceMs - 5)
+  if (when === 'after the grace') expect(tookMs).toBeGreaterThanOrEqual(graceMs)
   else expect(tookMs).toBeLessThan(graceMs)
 })

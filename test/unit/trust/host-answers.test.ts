@@ -23,6 +23,7 @@ import type { ReachedHost } from '#observe/state.ts'
 import { checkDataPaths } from '#preflight/data/elsewhere.ts'
 import { spaceProblems } from '#preflight/disk-space.ts'
 import { adviceLines, cleanLine } from '#ui/text.ts'
+import { cpuStopwatch } from '../../clock.ts'
 import { cluster, host } from '../observe/samples.ts'
 import { anyText, hostileTexts, hostileValues, plantedEverywhere } from './planted.ts'
 
@@ -199,12 +200,12 @@ test('a carriage return of a host begins no line of advice', () => {
 })
 
 test('a flood of spaces, or a pattern with many wildcards, does not stall the controller', () => {
-  const began = performance.now()
+  const cpuMs = cpuStopwatch()
   cleanLine(`a${' '.repeat(200_000)}b`)
   const dropIns = [{ path: '/a.conf', text: `[Service]\nEnvironmentFile=/${'*a'.repeat(8)}b\n` }]
   givenVariables(
     { dropIns, environmentFiles: [{ path: `/${'a'.repeat(50)}`, text: '' }], environment: {}, environmentLines: [] },
     '',
   )
-  expect(performance.now() - began).toBeLessThan(5000)
+  expect(cpuMs()).toBeLessThan(5000)
 })

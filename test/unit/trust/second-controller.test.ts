@@ -14,7 +14,7 @@ import { memberReplace } from '#features/members/replace.ts'
 import { recover } from '#features/recovery/recover/command.ts'
 import { status } from '#features/status/command.ts'
 import { upgrade } from '#features/upgrade/command.ts'
-import { connectAll } from '#host/connect.ts'
+import * as connect from '#host/connect.ts'
 import { loadInventory } from '#inventory/load.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { endpoints, wished } from '#inventory/move.ts'
@@ -22,8 +22,6 @@ import { createPki, openPki } from '#pki/open.ts'
 import { writeOperation } from '#state/record-file.ts'
 import { FakeCluster } from '../cli/fake-cluster.ts'
 import { marker } from './planted.ts'
-
-vi.mock('#host/connect.ts')
 
 const entry = (n: number): string => `    node${n}: { address: '10.0.0.${n}' },\n`
 const inventory = (nodes: number[], tls = 'off'): string => `export default {
@@ -52,7 +50,7 @@ beforeEach(async () => {
   writeInventory(inventory([1, 2, 3]))
   cluster = await loadInventory(file, { connects: false })
   fake = new FakeCluster(cluster)
-  vi.mocked(connectAll).mockImplementation(async (targets) => fake.connections(targets.keys()))
+  vi.spyOn(connect, 'connectAll').mockImplementation(async (targets) => fake.connections(targets.keys()))
   const tls = { key: 'ecdsa-p256', subject: {}, caYears: 1, leafDays: 9 } as const
   const pki = await createPki(join(folder, 'pki'), 'prod', tls, new Date())
   await pki.records.rememberFormed({ clusterId: 'cc', token: 't', formedAt: new Date() })

@@ -28,6 +28,7 @@ import { longestHistory } from '#features/state/history.ts'
 import { HostShelves, idIn } from '#features/state/hosts/shelves.ts'
 import { newestCopy } from '#features/state/takeover/copies.ts'
 import type { RunOptions } from '#host/host.ts'
+import { cpuStopwatch } from '../../clock.ts'
 import { testSeed } from '../../instruments/seeded.ts'
 import { runs } from '../../long-run.ts'
 import { Controller, hostNames, inventory, quickVault, twoControllers, value } from '../features/state/controllers.ts'
@@ -62,9 +63,9 @@ describe('before the authentication', () => {
     ['a million recipients', () => edited('\n--- ', `${'\n-> a\n'.repeat(1e6)}\n--- `)],
     ['no end of its first line', () => Buffer.alloc(32 * 2 ** 20, 'a')],
   ])('a header with %s is rejected at once, and without the passphrase', async ([, make]) => {
-    const [sealed, began] = [make(), process.cpuUsage()]
+    const [sealed, cpuMs] = [make(), cpuStopwatch()]
     expect(await openSealed(sealed, () => Promise.reject(new Error('asked')))).toBe('damaged')
-    expect(process.cpuUsage(began).user).toBeLessThan(1e6)
+    expect(cpuMs()).toBeLessThan(1000)
   })
 
   test.for([

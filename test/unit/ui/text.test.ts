@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 
 import { clean, cleanLine, cut, lastLines, pad, widthOf, wrap } from '#ui/text.ts'
+import { cpuStopwatch } from '../../clock.ts'
 
 describe("a host's text is cleaned:", () => {
   test.each([
@@ -20,9 +21,9 @@ describe("a host's text is cleaned:", () => {
   test.each(['\u001b', '\u001b]', '\u001b]a', '\u001b[', '\u001b[0;', '[', '\u001bP', '\u009b', 'a;'])(
     'a megabyte of %j takes less than two seconds',
     (part) => {
-      const begunMs = performance.now()
+      const cpuMs = cpuStopwatch()
       clean(part.repeat(2 ** 20 / part.length))
-      expect(performance.now() - begunMs).toBeLessThan(2000)
+      expect(cpuMs()).toBeLessThan(2000)
     },
   )
 

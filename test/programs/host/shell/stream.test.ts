@@ -193,7 +193,7 @@ it('the deadline only applies until the command has started', async () => {
   const slow = localShell({ profile: 'sleep 30' })
   await expect(runCommand(slow, ['true'], { timeoutMs: 200 })).rejects.toMatchObject({ host: 'here', tried: 'test' })
   stopClock()
-  const onOutput = (): void => void vi.advanceTimersByTime(1000)
+  const onOutput = (): undefined => void vi.advanceTimersByTime(1000)
   expect((await runCommand(shell, ['sh', '-c', 'echo; sleep 0.2'], { timeoutMs: 500, onOutput })).end).toEqual(exit(0))
 })
 

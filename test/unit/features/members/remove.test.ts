@@ -9,7 +9,7 @@ import { start } from '#features/cluster/start.ts'
 import { up } from '#features/cluster/up.ts'
 import { memberRemove } from '#features/members/remove.ts'
 import { status } from '#features/status/command.ts'
-import { connectAll } from '#host/connect.ts'
+import * as connect from '#host/connect.ts'
 import { loadInventory } from '#inventory/load.ts'
 import type { Move } from '#inventory/move.ts'
 import { createPki, openPki } from '#pki/open.ts'
@@ -17,8 +17,6 @@ import { beginOperation } from '#session/operation/record.ts'
 import { readOperation, writeOperation } from '#state/record-file.ts'
 import { FakeCluster } from '../../cli/fake-cluster.ts'
 import { leafRequest } from '../../pki/samples.ts'
-
-vi.mock('#host/connect.ts')
 
 const node = (n: number): string => `    node${n}: { address: '10.0.0.${n}' },\n`
 const inventory = (nodes: string): string => `export default {
@@ -47,7 +45,7 @@ beforeEach(async () => {
   await writeInventory(three)
   const cluster = await loadInventory(file, { connects: false })
   fake = new FakeCluster(cluster)
-  vi.mocked(connectAll).mockImplementation(async (targets) => fake.connections(targets.keys()))
+  vi.spyOn(connect, 'connectAll').mockImplementation(async (targets) => fake.connections(targets.keys()))
   const pki = await createPki(
     join(folder, 'pki'),
     'prod',

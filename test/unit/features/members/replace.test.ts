@@ -7,15 +7,13 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { RunEvent } from '#engine/events.ts'
 import { operationText } from '#engine/operation.ts'
 import { memberReplace, warnOfOldHost } from '#features/members/replace.ts'
-import { connectAll } from '#host/connect.ts'
+import * as connect from '#host/connect.ts'
 import { loadInventory } from '#inventory/load.ts'
 import { wished } from '#inventory/move.ts'
 import { beginOperation } from '#session/operation/record.ts'
 import { writeOperation } from '#state/record-file.ts'
 import { FakeCluster } from '../../cli/fake-cluster.ts'
 import { host } from '../../observe/samples.ts'
-
-vi.mock('#host/connect.ts')
 
 const inventory = `export default {
   cluster: 'prod',
@@ -45,7 +43,7 @@ beforeEach(async () => {
   file = join(folder, 'inventory.ts')
   writeFileSync(file, inventory)
   fake = new FakeCluster(await loadInventory(file, { connects: false }))
-  vi.mocked(connectAll).mockImplementation(async (targets) => fake.connections(targets.keys()))
+  vi.spyOn(connect, 'connectAll').mockImplementation(async (targets) => fake.connections(targets.keys()))
 })
 afterEach(() => {
   vi.restoreAllMocks()

@@ -1,19 +1,19 @@
 import { beforeEach, expect, test, vi } from 'vitest'
 
-import { connectAll } from '#host/connect.ts'
+import * as connect from '#host/connect.ts'
 import { loadInventory } from '#inventory/load.ts'
+import { skipSleeps } from '../../../clock.ts'
 import { FakeCluster } from '../../cli/fake-cluster.ts'
 import { inventoryFile, toldBy } from '../../cli/local-hosts.ts'
-
-vi.mock('#host/connect.ts')
 
 const clusters = ['blue', 'green', 'red'].map((cluster) => inventoryFile({ cluster, tls: { mode: 'off' } }))
 const [blue = '', green = '', red = ''] = clusters
 let fake: FakeCluster
 
 beforeEach(async () => {
+  skipSleeps()
   fake = new FakeCluster(await loadInventory(blue, { connects: false }))
-  vi.mocked(connectAll).mockImplementation((targets) => Promise.resolve(fake.connections(targets.keys())))
+  vi.spyOn(connect, 'connectAll').mockImplementation((targets) => Promise.resolve(fake.connections(targets.keys())))
 })
 
 test('prints one line for each cluster in the order of the arguments, also if one inventory is missing', async () => {
@@ -54,5 +54,5 @@ test.each([
 ])('%s is rejected with several inventories', async (...option) => {
   const { code, stderr } = await toldBy(['status', blue, red, ...option])
   expect([code, stderr]).toEqual([2, expect.stringContaining('✖')])
-  expect(connectAll).not.toHaveBeenCalled()
+  expect(connect.connectAll).not.toHaveBeenCalled()
 })

@@ -4,13 +4,12 @@ import { dirname, join } from 'node:path'
 
 import { beforeEach, expect, test, vi } from 'vitest'
 
-import { connectAll } from '#host/connect.ts'
+import * as connect from '#host/connect.ts'
 import type { Connection } from '#host/host.ts'
 import { loadInventory } from '#inventory/load.ts'
+import { skipSleeps, until } from '../../../clock.ts'
 import { FakeCluster } from '../../cli/fake-cluster.ts'
 import { inventoryFile, toldBy } from '../../cli/local-hosts.ts'
-
-vi.mock('#host/connect.ts')
 
 const file = inventoryFile({ tls: { mode: 'off' } })
 let fake: FakeCluster
@@ -18,11 +17,12 @@ let connects: string[]
 let cuts: Map<string, () => void>
 
 beforeEach(async () => {
+  skipSleeps()
   vi.stubEnv('XDG_STATE_HOME', mkdtempSync(join(tmpdir(), 'watch-')))
   fake = new FakeCluster(await loadInventory(file, { connects: false }))
   connects = []
   cuts = new Map()
-  vi.mocked(connectAll).mockImplementation((targets) => {
+  vi.spyOn(connect, 'connectAll').mockImplementation((targets) => {
     connects.push([...targets.keys()].join())
     return Promise.resolve(
       new Map([...fake.connections(targets.keys())].map(([name, made]) => [name, thatEnds(name, made)])),
@@ -52,18 +52,20 @@ const healthIn = (stdout: string): (string | undefined)[] =>
 test('without a terminal, prints the status only after a change, and ends at Ctrl-C with exit code 130', async () => {
   const node2 = fake.hosts.get('node2')
   let printed = 0
+  let begunMs = 0
   const { code, stdout, stderr } = await toldBy(['status', '-i', file, '--json', '--watch', '1s'], (all) => {
     const health = healthIn(all)
     if (health.length === printed || node2 === undefined) return
     printed = health.length
+    begunMs = performance.now()
     if (health.at(-1) === 'unreachable') node2.answers = true
     else if (printed > 1) interrupt()
     else
       // Wait for several readings without a change.
-      setTimeout(() => {
+      void until(() => performance.now() > begunMs + 5000).then(() => {
         node2.answers = false
         cuts.get('node2')?.()
-      }, 2500)
+      })
   })
   expect([code, stderr]).toEqual([130, ''])
   const health = healthIn(stdout)
@@ -80,14 +82,10 @@ test('reconnects without questions, and with the same record of failed logins', 
   await toldBy(['status', '-i', file, '--json', '--watch', '1s'], () => {
     if (!isCut) cuts.get('node2')?.()
     isCut = true
-    const wait = setInterval(() => {
-      if (connects.length < 2) return
-      clearInterval(wait)
-      interrupt()
-    }, 100)
+    void until(() => connects.length >= 2).then(interrupt)
   })
   process.stdin.isTTY = isTTY
-  const [first, again] = vi.mocked(connectAll).mock.calls.map(([, options]) => options)
+  const [first, again] = vi.mocked(connect.connectAll).mock.calls.map(([, options]) => options)
   expect(first?.askPerson).toBeDefined()
   expect(again?.askPerson).toBeUndefined()
   expect(again?.attempts).toBeDefined()

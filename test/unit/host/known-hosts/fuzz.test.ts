@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 
 import { knownHostName, matchesHost, parseKnownHosts } from '#host/known-hosts/entries.ts'
+import { cpuStopwatch } from '../../../clock.ts'
 import { ed25519, hashed, line } from './host-keys.ts'
 
 const piece = fc.constantFrom(
@@ -46,7 +47,7 @@ it('random content of known_hosts does no harm', () => {
 
 it('a pattern with many stars is matched quickly', () => {
   const [known] = parseKnownHosts(line(`${'*a'.repeat(200)}*b`, ed25519), 'f')
-  const begun = performance.now()
+  const cpuMs = cpuStopwatch()
   expect(known && matchesHost(known, 'a'.repeat(2000))).toBe(false)
-  expect(performance.now() - begun).toBeLessThan(2000)
+  expect(cpuMs()).toBeLessThan(2000)
 })

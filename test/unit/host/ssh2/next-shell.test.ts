@@ -27,7 +27,7 @@ test('starts no second shell beside the one that waits, and ends it when no comm
   next.start()
   next.start()
   next.end()
-  await vi.waitFor(() => expect(started.kill).toHaveBeenCalled())
+  await expect.poll(() => started.kill).toHaveBeenCalled()
   expect(launch).toHaveBeenCalledTimes(1)
   expect(await next.take()).toBeUndefined()
 })

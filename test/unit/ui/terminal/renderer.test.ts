@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream'
 
-import { beforeEach, expect, test, vi } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 
 import type { RunEvent } from '#engine/events.ts'
 import { noColors } from '#ui/colors.ts'
@@ -38,7 +38,7 @@ function play(...events: RunEvent[]): void {
 }
 
 async function isDrawn(picture: RegExp): Promise<void> {
-  await vi.waitFor(() => expect(written).toMatch(picture), { timeout: 3000, interval: 20 })
+  await expect.poll(() => written, { interval: 20 }).toMatch(picture)
 }
 
 /** Returns the permanent lines on the screen, without the live view, which has been removed. */

@@ -6,10 +6,8 @@ import { afterEach, expect, test, vi } from 'vitest'
 
 import { exitCode } from '#base/errors.ts'
 import { rotateCerts } from '#features/certificates/rotate/command.ts'
-import { connectAll } from '#host/connect.ts'
+import * as connect from '#host/connect.ts'
 import { createPki, openPki } from '#pki/open.ts'
-
-vi.mock('#host/connect.ts')
 
 const folder = mkdtempSync(join(tmpdir(), 'rotate-ca-'))
 afterEach(() => {
@@ -28,7 +26,7 @@ test('refuses --to imported during a rotation to another CA', async () => {
   const store = await createPki(join(folder, 'pki'), 'prod', tls, new Date())
   await store.beginCa({ from: 'new', key: 'ecdsa-p256', subject: {}, years: 1, notBefore: new Date() })
   vi.stubEnv('XDG_STATE_HOME', join(folder, 'state'))
-  vi.mocked(connectAll).mockResolvedValue(new Map())
+  vi.spyOn(connect, 'connectAll').mockResolvedValue(new Map())
   let stdout = ''
   vi.spyOn(process.stdout, 'write').mockImplementation((text) => {
     stdout += String(text)

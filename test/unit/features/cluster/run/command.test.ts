@@ -7,11 +7,9 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 
 import type { RunEvent } from '#engine/events.ts'
 import { runPlaybook } from '#features/cluster/run/command.ts'
-import { connectAll } from '#host/connect.ts'
+import * as connect from '#host/connect.ts'
 import { loadInventory } from '#inventory/load.ts'
 import { FakeCluster } from '../../../cli/fake-cluster.ts'
-
-vi.mock('#host/connect.ts')
 
 const chrony = fileURLToPath(new URL('../../../../../docs/examples/chrony.ts', import.meta.url))
 const dropIn = '/etc/chrony/conf.d/etcd-deploy.conf'
@@ -40,7 +38,7 @@ beforeEach(async () => {
     const found = [lack === 'chronyd' ? '' : 'chronyd\n', lack === 'directory' ? '' : 'folder /etc/chrony/conf.d\n']
     return `${found.join('')}--\n${fake.hosts.get(name)?.files.get(dropIn)?.text ?? ''}`
   }
-  vi.mocked(connectAll).mockImplementation(async (targets) => fake.connections(targets.keys()))
+  vi.spyOn(connect, 'connectAll').mockImplementation(async (targets) => fake.connections(targets.keys()))
 })
 
 afterEach(() => {
@@ -125,7 +123,7 @@ describe('an invalid playbook', () => {
   ])('%s: fails with exit code 2 before any connection', async (text, message) => {
     expect(await runPlaybook(written(text), { inventory })).toBe(2)
     expect(output.stderr).toMatch(message)
-    expect(connectAll).not.toHaveBeenCalled()
+    expect(connect.connectAll).not.toHaveBeenCalled()
   })
 
   test.each([
