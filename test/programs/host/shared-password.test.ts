@@ -81,6 +81,8 @@ exec "$@"
     const folder = mkdtempSync(join(tmpdir(), 'sudo-'))
     writeFileSync(join(folder, 'sudo'), text)
     chmodSync(join(folder, 'sudo'), 0o755)
+    // The message differs if this machine cannot resolve its own name.
+    writeFileSync(join(folder, 'getent'), '#!/bin/sh\n', { mode: 0o755 })
     const targets = new Map<string, SshTarget>()
     for (const name of ['node1', 'node2', 'node3']) {
       const { target } = await shellServer(key, `${folder}:${process.env['PATH']}`)

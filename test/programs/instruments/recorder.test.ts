@@ -116,9 +116,12 @@ describe.concurrent('a recording', () => {
   })
 
   test('reports a register that lost a put, with the operations that prove it', async () => {
-    const report = await record({
-      put: ({ key, count }) => (count > 60 && key.includes('/register/0') ? 'drop' : undefined),
-    })
+    let dropped = 0
+    const report = await record(
+      { put: ({ key, count }) => (count > 60 && key.includes('/register/0') && ++dropped ? 'drop' : undefined) },
+      // A put proves nothing if its answer came too late, or if no read of that register followed.
+      () => until(() => dropped > 40),
+    )
     expect(report).toMatchObject({ notLinearizable: 1, lost: 0 })
     expect(reportLine(report)).toContain('linearizable: NO, at 1 keys')
     const conflict =

@@ -120,7 +120,7 @@ describe.skipIf(process.platform !== 'linux')('removeFiles', () => {
       const { root, state, script } = await filled()
       const dying = await temporaryFolder(onTestFinished)
       const counted = (name: string): string =>
-        `echo >>${dying}/count; [ $(wc -l <${dying}/count) -lt ${last} ] || exec kill -9 $PPID; exec /bin/${name} "$@"`
+        `echo >>${dying}/count; [ $(wc -l <${dying}/count) -lt ${last} ] || { kill -9 $PPID; exit; }; exec /bin/${name} "$@"`
       await putPrograms(dying, { systemctl: '', rm: counted('rm'), rmdir: counted('rmdir') })
       const died = await runHere(script, dying).then(
         ({ code }) => code !== 0,
