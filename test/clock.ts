@@ -12,17 +12,30 @@ export const realSleep = timers.setTimeout
  */
 export function stopClock({ sleeps = false } = {}): void {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
-  if (sleeps) syncBuiltinESMExports()
-  onTestFinished(() => {
-    vi.useRealTimers()
-    syncBuiltinESMExports()
-  })
+  onTestFinished(() => void vi.useRealTimers())
+  if (sleeps)
+    replaceSleep(
+      (ms, signal) =>
+        new Promise((resolve, reject) => {
+          setTimeout(resolve, ms)
+          signal?.addEventListener('abort', () => reject(signal.reason as Error))
+        }),
+    )
 }
 
 /** Lets each timeout of this test expire without a wait, in the right order. Not for code that has deadlines for real I/O. */
 export function skipWaits(): void {
   stopClock({ sleeps: true })
   vi.setTimerTickMode('nextTimerAsync')
+}
+
+/** Stops the clock, but each sleep of node:timers/promises advances it, and ends at once. */
+export function skipSleeps(): void {
+  stopClock()
+  replaceSleep((ms, signal) => {
+    vi.advanceTimersByTime(ms)
+    return timers.setImmediate(undefined, { signal })
+  })
 }
 
 /** Unlike `expect.poll`, this never advances a stopped clock. */
@@ -38,26 +51,20 @@ export async function advanceWhen(isSo: () => boolean, ms: number): Promise<void
   vi.advanceTimersByTime(ms)
 }
 
-/** Ends each sleep of node:timers/promises at once, and adds its time to `performance.now()`. Deadlines stay real. */
-export function skipSleeps(): void {
-  const realNow = performance.now.bind(performance)
-  let skippedMs = 0
-  const spies = [
-    vi.spyOn(performance, 'now').mockImplementation(() => realNow() + skippedMs),
-    vi.spyOn(timers, 'setTimeout').mockImplementation((ms = 0, value, options) => {
-      skippedMs += ms
-      return timers.setImmediate(value, options)
-    }),
-  ]
-  syncBuiltinESMExports()
-  onTestFinished(() => {
-    for (const spy of spies) spy.mockRestore()
-    syncBuiltinESMExports()
-  })
-}
-
 /** Returns a function for the processor time since this call. Unlike the elapsed time, that does not grow on a busy machine. */
 export function cpuStopwatch(): () => number {
   const began = process.cpuUsage()
   return () => process.cpuUsage(began).user / 1000
+}
+
+function replaceSleep(wait: (ms: number, signal: AbortSignal | undefined) => Promise<void>): void {
+  const spy = vi.spyOn(timers, 'setTimeout').mockImplementation(async (ms = 0, value, options) => {
+    await wait(ms, options?.signal)
+    return value
+  })
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    spy.mockRestore()
+    syncBuiltinESMExports()
+  })
 }

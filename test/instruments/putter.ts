@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { valueOf } from './history.ts'
 import { oneOf } from './keys.ts'
-import { ask, attemptTimeoutMs } from './recording.ts'
+import { ask } from './recording.ts'
 import type { Recording, Target } from './recording.ts'
 import { seededRandom } from './seeded.ts'
 
@@ -30,7 +30,7 @@ export async function keepPutting(recording: Recording, putter: Putter): Promise
       const { key } = register
       const seq = ++register.begun
       const beginMs = nowMs()
-      const answer = await ask(recording, target, (api) => api.put(key, valueOf(key, seq), attemptTimeoutMs))
+      const answer = await ask(recording, target, (api) => api.put(key, valueOf(key, seq), recording.attemptMs))
       const put = { type: 'put', client, key, seq, endpoint: target.name, beginMs, endMs: nowMs() } as const
       if (answer instanceof Error) {
         const { perhaps, message } = answer

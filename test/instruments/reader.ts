@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { CallError } from './grpc.ts'
 import { seqOf } from './history.ts'
 import { chainKeys, oneOf, registerKeys } from './keys.ts'
-import { ask, attemptTimeoutMs } from './recording.ts'
+import { ask } from './recording.ts'
 import type { Recording, Target } from './recording.ts'
 import { seededRandom } from './seeded.ts'
 
@@ -66,7 +66,7 @@ async function readOnce(
 ): Promise<CallError | undefined> {
   const { history, nowMs } = recording
   const beginMs = nowMs()
-  const answer = await ask(recording, target, (api) => api.range(key, {}, attemptTimeoutMs))
+  const answer = await ask(recording, target, (api) => api.range(key, {}, recording.attemptMs))
   if (answer instanceof Error) return answer
   const read = { type: 'read', client, key, endpoint: target.name, beginMs, endMs: nowMs() } as const
   const { kvs, revision } = answer

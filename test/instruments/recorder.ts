@@ -29,6 +29,8 @@ export interface Timeouts {
   firstWriteMs: number
   /** A write fails if no endpoint acknowledges it within this time. The default is 5 s. */
   writeMs: number
+  /** The timeout of one request. The default is 0.5 s. */
+  attemptMs?: number
   /** Hashes may differ for this time at the end, while the members compact. The default is 10 s. */
   hashMs: number
 }

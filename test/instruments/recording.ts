@@ -32,13 +32,13 @@ export interface Recording {
   stopping: boolean
   /** A factor for the number of operations a second. */
   rate: number
+  /** The timeout of one request. */
+  attemptMs: number
   nowMs(): number
 }
 
-/** The timeout is short, because a write to a lost leader gets no answer, and gaps cannot be measured more precisely than this. */
-export const attemptTimeoutMs = 500
-
-export function newRecording(clients: Clients, rate: number): Recording {
+/** The usual timeout is short, because a write to a lost leader gets no answer, and gaps cannot be measured more precisely than this. */
+export function newRecording(clients: Clients, rate: number, attemptMs = 500): Recording {
   const began = performance.now()
   return {
     history: [],
@@ -47,6 +47,7 @@ export function newRecording(clients: Clients, rate: number): Recording {
     targets: targetsOf(clients),
     stopping: false,
     rate,
+    attemptMs,
     nowMs: () => performance.now() - began,
   }
 }

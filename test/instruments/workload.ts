@@ -1,7 +1,7 @@
 import { registerKeys } from './keys.ts'
 import { keepPutting } from './putter.ts'
 import { keepReading } from './reader.ts'
-import { newRecording, targetsOf, attemptTimeoutMs } from './recording.ts'
+import { newRecording, targetsOf } from './recording.ts'
 import type { Clients, Recording } from './recording.ts'
 import { keepWriting } from './writer.ts'
 
@@ -13,7 +13,7 @@ export interface WorkloadOptions extends Clients {
   seed: number
   /** A factor for the number of operations a second. */
   rate: number
-  timeouts: { writeMs: number }
+  timeouts: { writeMs: number; attemptMs?: number | undefined }
 }
 
 export interface Workload {
@@ -26,7 +26,7 @@ export interface Workload {
 
 export function startWorkload(options: WorkloadOptions): Workload {
   const { prefix, writers, readersPerEndpoint, seed, timeouts } = options
-  const recording = newRecording(options, options.rate)
+  const recording = newRecording(options, options.rate, timeouts.attemptMs)
   const running = Array.from({ length: writers }, (_, number) =>
     keepWriting(recording, { number, prefix, seed: seed + number, timeoutMs: timeouts.writeMs }),
   )
@@ -59,7 +59,7 @@ export function startWorkload(options: WorkloadOptions): Workload {
       recording.targets = targetsOf(clients)
       useAll()
       // Operations in progress on the old connections may finish.
-      setTimeout(() => before.forEach(({ api }) => api.close()), attemptTimeoutMs)
+      setTimeout(() => before.forEach(({ api }) => api.close()), recording.attemptMs)
     },
     async stop() {
       recording.stopping = true

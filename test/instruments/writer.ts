@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { CallError } from './grpc.ts'
 import { seqOf, valueOf } from './history.ts'
 import { chainKeys, onceKey, oneOf } from './keys.ts'
-import { ask, attemptTimeoutMs } from './recording.ts'
+import { ask } from './recording.ts'
 import type { Recording, Target } from './recording.ts'
 import { seededRandom } from './seeded.ts'
 
@@ -48,7 +48,7 @@ async function write(recording: Recording, writer: Writer, key: Key): Promise<vo
   let endpoint = ''
   while (nowMs() - beginMs < writer.timeoutMs) {
     for (const target of inOrder(recording.targets, writer.number, nowMs())) {
-      const timeoutMs = Math.min(attemptTimeoutMs, beginMs + writer.timeoutMs - nowMs())
+      const timeoutMs = Math.min(recording.attemptMs, beginMs + writer.timeoutMs - nowMs())
       // A shorter attempt would probably end with an unknown result.
       if (timeoutMs < 100) break
       endpoint = target.name

@@ -19,6 +19,8 @@ afterAll(() => rmSync(folder, { recursive: true }))
 vi.spyOn(console, 'log').mockImplementation(() => {})
 
 const timeouts = { hashMs: 300, firstWriteMs: 60_000, writeMs: 60_000 }
+/** For tests in which no answer is late. */
+const patient = { timeouts: { ...timeouts, attemptMs: 60_000 } }
 /** Short timeouts for tests in which operations fail. */
 const impatient = { timeouts: { ...timeouts, writeMs: 700 } }
 
@@ -30,7 +32,7 @@ async function record(
 ): Promise<Report> {
   const { endpoints, seen, close } = await fakeEtcd(faults)
   try {
-    const recorder = await startRecorder({ endpoints, seed: 1, rate: 1, timeouts, ...options })
+    const recorder = await startRecorder({ endpoints, seed: 1, rate: 1, ...patient, ...options })
     await during(seen)
     return await recorder.stop()
   } finally {
@@ -162,7 +164,7 @@ describe.concurrent('a recording', () => {
       // By then the last late attempt has arrived.
       await sleep(1600)
     }
-    expectUnharmed(await record(faults, enough))
+    expectUnharmed(await record(faults, enough, { timeouts }))
   })
 
   test('counts writes that no endpoint acknowledged in time as failed, and measures the gap', async () => {

@@ -209,7 +209,7 @@ describe('after the authentication', () => {
         }
       },
     )
-    await assert(harmless, { seed: testSeed(), numRuns: runs(150) })
+    await assert(harmless, { seed: testSeed(), numRuns: 150 })
     expect(opened).toBeGreaterThan(10)
   })
 })

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 
 import type { RunEvent } from '#engine/events.ts'
 import type { Moment } from '#etcd/moment.ts'
@@ -8,6 +8,8 @@ import { choosePoint, type PointChoice } from '#features/past/point.ts'
 import { cluster } from '../../observe/samples.ts'
 import { sampleSession } from '../../session/sample-session.ts'
 import { backupAt } from '../backups/samples.ts'
+
+vi.stubEnv('TZ', 'UTC')
 
 const atHour = (hour: number): number => Date.UTC(2026, 0, 1, 0, 60 * hour)
 const backup = (hour: number, revision: number, clusterId = 'a') =>

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { homedir } from 'node:os'
 
 import { expect, test } from 'vitest'
 
@@ -109,7 +110,7 @@ test('logins and sources of secrets stay those of this controller', async () => 
   )
   const { cluster, outdated } = await standingOf(written, 'maintain')
   expect([outdated?.difference, cluster.nodes[3]?.ssh]).toMatchObject(['old', { user: 'ben', port: 2222 }])
-  expect(JSON.stringify(cluster)).not.toMatch(/\bana\b/)
+  expect(JSON.stringify(cluster).replaceAll(homedir(), '~')).not.toMatch(/\bana\b/)
 })
 
 test('a change from the repository that its author has reverted is no local edit', async () => {

@@ -12,7 +12,7 @@ import type { Client } from '#host/ssh2/client.ts'
 import { nextSession } from '#host/ssh2/next-session.ts'
 import { sessions } from '#host/ssh2/sessions.ts'
 import { ed25519Pair } from '../../../instruments/ed25519-pair.ts'
-import { sshTarget } from '../target.ts'
+import { sshTarget } from '../../../unit/host/target.ts'
 
 const { signal } = new AbortController()
 const attempt = { host: 'node1', target: 'root@127.0.0.1:22', what: 'test' }
