@@ -19,6 +19,12 @@ fi
 . ./find-proxy.sh
 if command -v ip >/dev/null && command -v systemd-run >/dev/null && [ -x "$proxy" ]; then
   echo 'tool alias'
+  # The file of a boolean has its current and its pending value. A policy without these booleans does not confine the proxy.
+  if grep -qsx 1 /sys/fs/selinux/enforce; then
+    for boolean in systemd_socket_proxyd_bind_any systemd_socket_proxyd_connect_any; do
+      if grep -qs '^0' "/sys/fs/selinux/booleans/$boolean"; then echo "off $boolean"; fi
+    done
+  fi
   rules=$(systemctl show -p Description "$chain-lead-*.socket" 2>/dev/null | sed -n 's/^Description=alias /rule alias /p') || :
   ours=$(ip -o addr show dev lo label "$label" 2>/dev/null) || :
   [ -z "$rules$ours" ] || { echo 'chain alias'; echo "$rules"; }

@@ -14,6 +14,8 @@ declare module '../../observe/state.ts' {
 export interface ObservedRecovery {
   /** The host's tools for redirecting addresses: `iptables`, `ip6tables`, `nft` or `alias` (systemd's socket proxy). */
   tools: string[]
+  /** The SELinux booleans that the socket proxy needs and that are off. Absent if SELinux does not hinder the proxy. */
+  missingBooleans?: string[]
   /** The tools that have redirects of ours. */
   chains: string[]
   /** `TOOL OLD PORT NEW NEWPORT`. */
@@ -35,12 +37,17 @@ export function recoveryProbe(cluster: HostCluster): ParsedProbe {
 export function readRecovery(output: ProbeOutput): ObservedRecovery {
   const words = output.stdout.split('\n').map((line) => line.split(' '))
   const of = (name: string): string[] => words.filter(([word]) => word === name).map((line) => line.slice(1).join(' '))
+  const missingBooleans = proxyBooleans.filter((name) => of('off').includes(name))
   return {
     tools: of('tool'),
+    ...(missingBooleans.length > 0 && { missingBooleans }),
     chains: of('chain'),
     rules: of('rule').map((line) => line.replaceAll(/\/(32|128)(?= )/g, '').replace(/\[?([^ \]]*)\]?:(\d+)$/, '$1 $2')),
     dataKiB: of('size').reduce((sum, size) => sum + Number(size), 0),
   }
 }
+
+/** The proxy listens on the old peer port, and connects to the new one. */
+const proxyBooleans = ['systemd_socket_proxyd_bind_any', 'systemd_socket_proxyd_connect_any']
 
 const probe = shellFile(import.meta.url, './probe.sh')

@@ -12,7 +12,7 @@ import type { Session } from '#session/session.ts'
 import { hasRoom } from './back-up-data.ts'
 import { refuseEarlyFor } from './preflight.ts'
 import { recoveryProbe } from './probe.ts'
-import { cannotRedirect } from './redirect-addresses.ts'
+import { redirectProblems } from './redirect-addresses.ts'
 import { crossesFamilies, translationsFor } from './redirect-rules.ts'
 import { moving } from './stages.ts'
 
@@ -42,17 +42,7 @@ export function recoveryProblems(cluster: Cluster, moves: readonly Move[], obser
       }),
     ),
     ...crossing(cluster),
-    ...cannotRedirect(cluster, observed).flatMap((host) =>
-      refusalOn(host, {
-        message:
-          'this host cannot redirect old addresses: it has neither iptables nor nft, nor ip with systemd-socket-proxyd',
-        tried: 'iptables -t nat -S OUTPUT; nft list tables; look for ip and systemd-socket-proxyd',
-        next: [
-          'install iptables or nftables there',
-          'or give every host its old address too for a while (ip addr add), then run the same command again',
-        ],
-      }),
-    ),
+    ...redirectProblems(cluster, observed),
   ]
 }
 

@@ -2,6 +2,7 @@ import { isIPv6 } from 'node:net'
 
 import { shellFile } from '#base/shell-file.ts'
 import type { EtcdStep } from '#desired/state.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
@@ -52,11 +53,34 @@ export const removeRedirects: EtcdStep = {
     }),
 }
 
-/** Lists the hosts that lack a tool for the redirects that they need. */
-export function cannotRedirect(cluster: Cluster, observed: ObservedState): string[] {
+/** Refuses hosts that lack a working tool for the redirects that they need. */
+export function redirectProblems(cluster: Cluster, observed: ObservedState): Problem[] {
   return reachedHosts(observed).flatMap(([host, on]) => {
     const desired = isHealthy(on) ? [] : translationsFor(cluster, host)
-    return desired.length > 0 && toolsFor(desired, on) === undefined ? [host] : []
+    if (desired.length === 0) return []
+    const tools = toolsFor(desired, on)
+    if (tools === undefined)
+      return refusalOn(host, {
+        message:
+          'this host cannot redirect old addresses: it has neither iptables nor nft, nor ip with systemd-socket-proxyd',
+        tried: 'iptables -t nat -S OUTPUT; nft list tables; look for ip and systemd-socket-proxyd',
+        next: [
+          'install iptables or nftables there',
+          'or give every host its old address too for a while (ip addr add), then run the same command again',
+        ],
+      })
+    const booleans = on.recovery?.missingBooleans
+    if (tools.ipv4 !== 'alias' || booleans === undefined) return []
+    return refusalOn(host, {
+      message:
+        'this host cannot redirect old addresses: it has neither iptables nor nft, and SELinux denies the peer port to systemd-socket-proxyd',
+      tried: 'read the SELinux booleans',
+      answered: booleans.map((name) => `${name} is off`).join('\n'),
+      next: [
+        'install nftables there, then run the same command again',
+        `or allow the proxy until the next reboot, on that host: sudo setsebool ${booleans.map((name) => `${name}=on`).join(' ')}`,
+      ],
+    })
   })
 }
 

@@ -7,6 +7,7 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, onHost, spareAddress, stateFiles, type NodeName } from '../../lab/lab.ts'
+import { enforcingSelinux } from '../distributions/selinux.ts'
 import { clientsAt, clientsOf, expectHealthy } from '../support/cluster.ts'
 import { eventsOf, expectDone, summaryOf, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
@@ -131,10 +132,13 @@ test(
       map,
       `# the new subnet\r\n${hosts.map((host) => `${before[host]} = ${after[host]}`).join('\r\n')}\r\n`,
     )
+    await expectSelinuxRefusal(map)
     const begun = performance.now()
     const run = await site.run(['change-ip', '--map', map, '--yes'])
     console.log(`no quorum until ${((performance.now() - begun) / 1000).toFixed(1)} s after the command began`)
     expect(run.code, run.stdout + run.stderr).toBe(0)
+    await hostOutput('node3', 'rm /usr/local/sbin/iptables')
+    expect(await hostOutput('node3', 'journalctl -o cat _PID=1')).toMatch(/Started .*alias/)
     await expectHealthy('node1')
     expect(await hostOutput('node2', 'etcdctl get kept --print-value-only')).toBe('yes\n')
     const hashes = JSON.parse(await hostOutput('node1', 'etcdctl endpoint hashkv --cluster -w json')) as {
@@ -167,6 +171,24 @@ test('changes ports, and an address from IPv4 to IPv6, without a failed write', 
   expect(up.code, problemText(up)).toBe(0)
   expect(summaryOf(up)).toMatchObject({ changed: [], restarted: [] })
 })
+
+/** Leaves node3 with only the socket proxy, which its policy allows in the end. */
+async function expectSelinuxRefusal(map: string): Promise<void> {
+  const setBooleans = (value: string): Promise<string> =>
+    hostOutput(
+      'node3',
+      `for use in bind connect; do printf '${value}' >/sys/fs/selinux/booleans/systemd_socket_proxyd_$use'_any'; done`,
+    )
+  await hostOutput('node3', `set -e; ln -s /bin/false /usr/local/sbin/iptables; ${enforcingSelinux}`)
+  await setBooleans('0 0')
+  const source = readFileSync(site.file, 'utf8')
+  const run = await site.run(['change-ip', '--map', map, '--yes'])
+  expect(run.code, run.stdout).toBe(3)
+  expect(problemText(run)).toMatch(/SELinux[^]*install nftables[^]*setsebool \w+bind_any=on \w+connect_any=on/)
+  expect([...eventsOf(run, 'change-begin'), ...eventsOf(run, 'record-written')]).toEqual([])
+  expect(readFileSync(site.file, 'utf8')).toBe(source)
+  await setBooleans('1 1')
+}
 
 async function peerUrls(): Promise<string> {
   return hostOutput('node1', 'etcdctl member list')

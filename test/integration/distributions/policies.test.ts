@@ -5,6 +5,7 @@ import { installPackages } from '../clients/programs.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { eventText, expectDone, problemText } from '../support/run-events.ts'
 import { siteWith, typed } from './changed-hosts.ts'
+import { enforcingSelinux } from './selinux.ts'
 
 const contexts = `/.* system_u:object_r:default_t:s0
 /etc(/.*)? system_u:object_r:etc_t:s0
@@ -16,14 +17,13 @@ const contexts = `/.* system_u:object_r:default_t:s0
 
 /**
  * All containers share one kernel, so none can load a policy. setfiles is the program behind restorecon, and labels files without a loaded
- * policy. /sys/fs is covered by a copy that has the file by which scripts recognise SELinux.
+ * policy.
  */
 const selinux = `set -e
 cat >/etc/file_contexts
 rm -f /sbin/matchpathcon /sbin/restorecon
 printf '#!/bin/sh\\nexec setfiles -m /etc/file_contexts "$2"\\n' >/sbin/restorecon; chmod 755 /sbin/restorecon
-mkdir -p /run/fs/cgroup /run/fs/selinux; echo 1 >/run/fs/selinux/enforce
-mount --rbind /sys/fs/cgroup /run/fs/cgroup; mount --rbind /run/fs /sys/fs`
+${enforcingSelinux}`
 
 /** fapolicyd watches only the container's own mounts of tmpfs, so that it cannot deny anything on the machine. /opt becomes one. */
 const fapolicyd = `set -e

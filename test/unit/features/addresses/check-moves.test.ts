@@ -108,6 +108,19 @@ test('accepts a change of all addresses if the hosts can redirect the old ones',
   expect(recoveryProblems(moving(of, all), all, renumbered({ node1: nft, node2: nft, node3: nft }))).toEqual([])
 })
 
+test.each([
+  ['tool alias', undefined],
+  ['tool nft\ntool alias\noff systemd_socket_proxyd_connect_any', undefined],
+  ['tool iptables\ntool alias\noff systemd_socket_proxyd_connect_any', undefined],
+  ['tool alias\noff systemd_socket_proxyd_connect_any\noff $(reboot)', 'systemd_socket_proxyd_connect_any=on'],
+  ['tool ip6tables\ntool alias\noff systemd_socket_proxyd_bind_any', 'systemd_socket_proxyd_bind_any=on'],
+])('SELinux matters only if the socket proxy is the last tool: %j', (stdout, booleans) => {
+  const node2 = { recovery: readRecovery({ code: 0, stdout, firstLineAtMs: 0 }) }
+  const problems = recoveryProblems(moving(of, all), all, renumbered({ node2 }))
+  const next = [expect.stringContaining('install nftables'), expect.stringMatching(`sudo setsebool ${booleans}$`)]
+  expect(problems.map(({ error }) => error)).toMatchObject(booleans ? [{ host: 'node2', exitCode: 3, next }] : [])
+})
+
 test.each<[string, Move[], ObservedState, RegExp]>([
   [
     'a host without iptables and nft',
