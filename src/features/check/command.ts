@@ -11,6 +11,7 @@ import { unreachableHosts } from '#session/stages/hosts-provider.ts'
 import { colorsOf } from '#ui/colors.ts'
 import { jsonText } from '#ui/json.ts'
 import { measureDisks, measuredS } from './disks.ts'
+import { checkHostSettings } from './host-settings.ts'
 import { withLoad } from './load.ts'
 import type { LoadResult } from './model.ts'
 import { readRoundTrips, withExactClocks } from './network.ts'
@@ -58,5 +59,6 @@ async function measure(connected: Session, { load: size }: CheckOptions): Promis
           measureDisks(session, observed, () => sleep(measuredS * 1000, null, { signal })),
         )
       : await withLoad(session, observed, size, (run) => measureDisks(session, observed, run, { writes: true }))
-  return { cluster, observed, hosts, disks, load, advice: await checkBackupSpace(session) }
+  const advice = await Promise.all([checkHostSettings(session), checkBackupSpace(session)])
+  return { cluster, observed, hosts, disks, load, advice: advice.flat() }
 }

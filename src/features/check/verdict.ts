@@ -23,7 +23,7 @@ export interface Measured {
   hosts: readonly MeasuredHost[]
   disks: ReadonlyMap<NodeName, DiskMeasured>
   load: LoadResult | null
-  /** The warnings of other features. */
+  /** Warnings that do not come from the measurements. */
   advice?: readonly Problem[]
 }
 

@@ -1,8 +1,10 @@
 import { timeText } from '#etcd/moment.ts'
+import { volatileJournal } from '#observe/volatile-journal.ts'
 import type { ExaminedHost } from './model.ts'
 import type { Gap, HostRecord } from './recording.ts'
 
-export function examined({ name, gaps, logLines, completeFromMs, events, sample, after }: HostRecord): ExaminedHost {
+export function examined(record: HostRecord): ExaminedHost {
+  const { name, gaps, logLines, completeFromMs, hasVolatileJournal, events, sample, after } = record
   const from = timeText(completeFromMs)
   const messages: Record<Gap | 'log-suppressed', string> = {
     host: 'the host could not be reached',
@@ -20,5 +22,7 @@ export function examined({ name, gaps, logLines, completeFromMs, events, sample,
   }
   const codes = [...gaps, ...(events.some(({ kind }) => kind === 'suppressed') ? (['log-suppressed'] as const) : [])]
   const read = logLines > 0 || sample !== undefined || after !== undefined
-  return { name, read, logLines, gaps: codes.map((code) => ({ code, message: messages[code] })) }
+  const lacksStart = gaps.includes('log') || gaps.includes('log-begins-late')
+  const remedy = lacksStart && hasVolatileJournal === true ? [volatileJournal(name)] : []
+  return { name, read, logLines, gaps: [...codes.map((code) => ({ code, message: messages[code] })), ...remedy] }
 }

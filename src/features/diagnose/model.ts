@@ -95,5 +95,12 @@ export interface ExaminedHost {
   read: boolean
   logLines: number
   /** What could not be read, or only in part. */
-  gaps: { code: string; message: string }[]
+  gaps: GapJson[]
+}
+
+interface GapJson extends Suggesting {
+  code: string
+  message: string
+  /** How to avoid the gap in the future. */
+  next?: string[]
 }

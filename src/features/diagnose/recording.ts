@@ -125,6 +125,8 @@ const hostSchema = z.object({
   logLines: amount,
   /** Before this time, the events are incomplete. */
   completeFromMs: time,
+  /** Absent in recordings of 1.1.0 and earlier. It is not in `gaps`, where those releases reject unknown values. */
+  hasVolatileJournal: z.boolean().optional(),
   events: list(eventSchema, 50_000),
   sample: sampleSchema.optional(),
   before: metricsSchema.optional(),

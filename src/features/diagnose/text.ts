@@ -46,8 +46,12 @@ function findingText(finding: FindingJson, sampledAt: string, clock: Clock, { co
   return [
     `${markedLine(isGrave(effects) ? '✖' : '!', null, headline, colors)} ${label}`,
     ...finding.evidence.map((line) => `    ${remarkLine(line)}`),
-    ...adviceLines(finding.next).map((line) => `    ${colors.cyan('next:')} ${line}`),
+    ...nextLines(finding.next, colors),
   ].join('\n')
+}
+
+function nextLines(next: string[], colors: Colors): string[] {
+  return adviceLines(next).map((line) => `    ${colors.cyan('next:')} ${line}`)
 }
 
 function timelineText(timeline: readonly TimelineEntry[], clock: Clock, { colors }: View): string {
@@ -104,7 +108,13 @@ function examinedText({ hosts, since, until, load, effects }: DiagnosisJson, { c
     ...(load.writers !== null && load.writesRead < 0.95
       ? [`The writes by client are estimated from ${percent(Math.max(0.01, load.writesRead))} of them.`]
       : []),
-    ...[...gaps].map(([message, group]) => markedLine('!', group.map(({ name }) => name).join(', '), message, colors)),
+    ...[...gaps].flatMap(([message, group]) => [
+      markedLine('!', group.map(({ name }) => name).join(', '), message, colors),
+      ...nextLines(
+        group.flatMap(({ next = [] }) => next),
+        colors,
+      ),
+    ]),
   ].join('\n')
 }
 

@@ -3,9 +3,11 @@ import { readFileSync } from 'node:fs'
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
+import type { CheckJson } from '#features/check/model.ts'
 import type { ClusterStatus } from '#features/status/model.ts'
 import { program } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import { makeJournalVolatile, followAdvice } from '../distributions/volatile-journal.ts'
 import { expectDone } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { check, limited } from './check.ts'
@@ -38,6 +40,25 @@ async function leftovers(): Promise<string> {
   return (await Promise.all(hosts.map((host) => hostOutput(host, list)))).join('')
 }
 
+function settingWarnings({ warnings }: CheckJson): CheckJson['warnings'] {
+  return warnings.filter(({ message }) => /reboot|updates/.test(message))
+}
+
+/** The services of Flatcar on node1, and the settings of unattended-upgrades on node2. */
+async function rebootAfterUpdates(): Promise<void> {
+  await hostOutput(
+    'node1',
+    `for unit in locksmithd update-engine; do
+       printf '[Service]\\nExecStart=/bin/sleep 600\\n' >/run/systemd/system/$unit.service; systemctl start $unit
+     done`,
+  )
+  await hostOutput(
+    'node2',
+    `ln -s /bin/true /usr/bin/unattended-upgrade; systemctl start apt-daily-upgrade.timer
+     echo 'APT::Periodic::Unattended-Upgrade "1"; Unattended-Upgrade::Automatic-Reboot "yes";' >/etc/apt/apt.conf.d/52reboot`,
+  )
+}
+
 describe('check', { timeout: 240_000 }, () => {
   test('measures empty hosts, writes the timing, and leaves nothing behind', async () => {
     const result = await check(site, '--write', '--yes')
@@ -48,6 +69,7 @@ describe('check', { timeout: 240_000 }, () => {
       expect(Math.abs(clock?.offsetMs ?? NaN)).toBeLessThan((clock?.errorMs ?? 0) + 1000)
     }
     expect(result.problems).not.toContainEqual(limited)
+    expect(settingWarnings(result)).toEqual([])
     expect(readFileSync(site.file, 'utf8')).toContain('"election-timeout": "1000ms"')
     expect(await leftovers()).toBe('')
   })
@@ -64,6 +86,24 @@ describe('check', { timeout: 240_000 }, () => {
     expect(result.hosts.map(({ disk }) => disk?.source)).toEqual(result.hosts.map(() => 'throwaway etcd'))
     expect(await leftovers()).not.toContain('.etcd-deploy-check')
     expect(await hostOutput('node1', 'etcdctl get any -w json')).toContain('"revision":1,')
+  })
+
+  test('warns of automatic reboots and of a volatile journal, and its advice ends the warnings', async () => {
+    await rebootAfterUpdates()
+    await makeJournalVolatile('node3')
+    const warnings = settingWarnings(await check(site))
+    const rolling = [expect.any(String), expect.stringContaining('exec --rolling --reboot=if-needed')]
+    expect(warnings).toMatchObject([
+      { host: 'node1', code: 'reboots-without-lock', message: expect.stringContaining('locksmithd'), next: rolling },
+      { host: 'node2', code: 'reboots-without-lock', message: expect.stringContaining('unattended'), next: rolling },
+      { host: 'node3', code: 'log-volatile' },
+    ])
+
+    const pid = await hostOutput('node3', 'systemctl show etcd -p MainPID')
+    for (const warning of [warnings[0], warnings[2]]) await followAdvice(site, warning)
+    await hostOutput('node2', 'sed -i s/yes/false/ /etc/apt/apt.conf.d/52reboot')
+    expect(settingWarnings(await check(site))).toEqual([])
+    expect(await hostOutput('node3', 'systemctl show etcd -p MainPID')).toBe(pid)
   })
 })
 

@@ -8,6 +8,7 @@ import type { DiagnosisJson } from '#features/diagnose/model.ts'
 import { clients, members, put, Scene } from '../../incidents/scene.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
+import { followAdvice, makeJournalVolatile } from '../distributions/volatile-journal.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
@@ -49,6 +50,7 @@ test('diagnose names a crash and a writer, and its file gives the same answer wi
   expect(timeline.map(({ kind }) => kind)).toEqual(expect.arrayContaining(['command', 'member']))
   expect(timeline.map(({ text }) => text)).toContain('an administrator ran "certs revoke"')
   expect(await processes()).toEqual(before)
+  expect(run.stdout).not.toContain('log-volatile')
 
   expect(await hostOutput('node1', 'journalctl -u etcd -o cat')).toContain('planted-name')
   const saved = readFileSync(file, 'utf8')
@@ -59,16 +61,20 @@ test('diagnose names a crash and a writer, and its file gives the same answer wi
   expect(withoutAdvice(again.stdout)).toEqual(withoutAdvice(run.stdout))
 })
 
-test('diagnose works without quorum, without a host and without ss, and fails only without any host', async () => {
+test('diagnose works without quorum, without a host, ss or a journal on disk, and fails only without any host', async () => {
   await hostOutput('node2', 'systemctl stop etcd')
   await hostOutput('node3', 'systemctl stop etcd ssh')
   await hostOutput('node1', 'rm -f /bin/ss /usr/bin/ss')
+  await makeJournalVolatile('node1')
   const run = await site.run('diagnose')
   expect(run.code, run.stdout + run.stderr).toBe(4)
   const { findings, hosts } = JSON.parse(run.stdout) as DiagnosisJson
   expect(findings).toContainEqual(expect.objectContaining({ code: 'member-down', hosts: ['node2'] }))
   expect(hosts.map(({ read }) => read)).toEqual([true, true, false])
   expect(hosts[0]?.gaps.map(({ code }) => code)).toContain('ss')
+  const volatile = hosts.map(({ gaps }) => gaps.find(({ code }) => code === 'log-volatile'))
+  expect(volatile.map(Boolean)).toEqual([true, false, false])
+  await followAdvice(site, volatile[0])
 
   for (const host of ['node1', 'node2'] as const) await hostOutput(host, 'systemctl stop ssh')
   expect((await site.run('diagnose')).code).toBe(1)

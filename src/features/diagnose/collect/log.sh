@@ -5,6 +5,7 @@
 finder=$1 file_reader=$2 unit=$3 file=$4 since=$5 until=$6 most=$7 part=$8; shift 8
 pod_logs=''
 eval "$finder"
+. ../../../observe/volatile-journal.sh
 [ -f "$file" ] || file=''
 format=short-iso-precise
 journalctl --output=$format --version >/dev/null 2>&1 || format=short-iso
@@ -32,6 +33,7 @@ if [ "$part" = newest ]; then
     member_log 8 --reverse | first "$most"
     echo '#older'
     member_log 2 --reverse --since=@1 --until="@$since" | first 1
+    if has_volatile_journal ''; then echo '#volatile'; fi
   fi
   # The journal has an index for systemd's own lines, so no flood hides a crash.
   echo '#exits'

@@ -15,7 +15,7 @@ export interface LogRequest {
   names: ReadonlyMap<string, string>
 }
 
-type ReadLog = Pick<HostRecord, 'events' | 'gaps' | 'logLines' | 'completeFromMs'>
+type ReadLog = Pick<HostRecord, 'events' | 'gaps' | 'logLines' | 'completeFromMs' | 'hasVolatileJournal'>
 
 const mostLines = { newest: 10_000, sampled: 4000, system: 4000 }
 /** A restart just before the period explains its first lines. */
@@ -32,6 +32,7 @@ export class LogReader {
   readonly #seenRare = new Set<string>()
   #section: Section = 'log'
   #oldestMs = Infinity
+  #hasVolatileJournal = false
 
   constructor(source: Source, request: LogRequest) {
     this.#source = source
@@ -60,7 +61,8 @@ export class LogReader {
     const completeFromMs = gaps.length > 0 ? Math.min(untilMs, this.#oldestMs) : sinceMs
     if (this.#isPartial('rare', mostLines.sampled)) gaps.push('log-searched-partly')
     if (this.#isPartial('system', mostLines.system)) gaps.push('system-log')
-    return { events: publishable([...this.#events.values()]), gaps, logLines: log + slices + rare, completeFromMs }
+    const events = publishable([...this.#events.values()])
+    return { events, gaps, logLines: log + slices + rare, completeFromMs, hasVolatileJournal: this.#hasVolatileJournal }
   }
 
   #isPartial(section: Section, most: number): boolean {
@@ -76,6 +78,7 @@ export class LogReader {
     const args = [findLog, fileReader, unit, logFile, ...seconds, String(mostLines[part]), part, ...more]
     return readLines(this.#source, 'read the logs', { text, args }, (line) => {
       if (line === '#unfinished') this.#unfinished.add(this.#section)
+      else if (line === '#volatile') this.#hasVolatileJournal = true
       else if (line[0] === '#' && Object.hasOwn(this.#counts, line.slice(1))) this.#section = line.slice(1) as Section
       else if (line !== '' && ++this.#counts[this.#section] <= mostLines.newest) this.#parse(line, this.#section)
     })

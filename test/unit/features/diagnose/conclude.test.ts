@@ -5,6 +5,8 @@ import { expect, test } from 'vitest'
 import { causes } from '#features/diagnose/causes/all.ts'
 import { conclude, exitCodeOf } from '#features/diagnose/conclude.ts'
 import type { HostRecord, LogEvent, Recording } from '#features/diagnose/recording.ts'
+import { diagnosisText } from '#features/diagnose/text.ts'
+import { noColors } from '#ui/colors.ts'
 import { found, recorded } from './recorded.ts'
 
 // What the lab cannot provoke, or only in hours, is added to the recording of an idle cluster.
@@ -128,4 +130,18 @@ test.each<[string, Line[], string[]]>([
   const recording = await withLog(lines)
   for (const { after } of recording.hosts) if (after !== undefined) after.figures.committed += 8000
   expect(found(recording)).toEqual(expected)
+})
+
+test.each<[Partial<HostRecord>, string[]]>([
+  [{ gaps: ['log-begins-late'], hasVolatileJournal: true }, ['log-begins-late', 'log-volatile']],
+  [{ gaps: ['log'], hasVolatileJournal: true }, ['log', 'log-volatile']],
+  [{ gaps: [], hasVolatileJournal: true }, []],
+  [{ gaps: ['log-begins-late'] }, ['log-begins-late']],
+])('a volatile journal is reported with its remedy only if it can explain a gap: %j', async (parts, codes) => {
+  const recording = await recorded('idle')
+  Object.assign(recording.hosts[1] ?? {}, parts)
+  const diagnosis = conclude(recording)
+  expect(diagnosis.hosts[1]?.gaps.map(({ code }) => code)).toEqual(codes)
+  const remedy = /next: .*exec --sudo --on node2 .*Storage=persistent/
+  expect(remedy.test(diagnosisText(diagnosis, { colors: noColors }))).toBe(codes.includes('log-volatile'))
 })
