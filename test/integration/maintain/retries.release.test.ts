@@ -72,6 +72,29 @@ test('the retries of a lasting failure end, the timer stays, and a new installat
   await typed('etcd-deploy maintain --uninstall')
 })
 
+test('the timer replaces the line for cron, and survives an upgrade of Node.js by Homebrew', async () => {
+  await hostOutput('node2', 'cat >/usr/local/bin/crontab; chmod 755 /usr/local/bin/crontab', crontab)
+  const line = `7 03 * * *  cd '${siteFolder}' && HOME=/root /gone/node /gone/etcd-deploy maintain '${siteFolder}/inventory.json' --every 1d`
+  await hostOutput('node2', 'cat >/root/crontab', `@daily other\n${line.replaceAll('%', '\\%')}\n`)
+  await typed(`mkdir -p /brew/opt /brew/Cellar/node/24.1.0/bin; ln /usr/local/bin/node /brew/Cellar/node/24.1.0/bin
+    ln -s ../Cellar/node/24.1.0 /brew/opt/node; /brew/opt/node/bin/node /usr/local/bin/etcd-deploy maintain --install`)
+  expect(await typed('crontab -l')).toBe('@daily other\n')
+  await expect.poll(state, patience).toBe('dead success')
+  await typed(`mv /brew/Cellar/node/24.1.0 /brew/Cellar/node/24.2.0; ln -sfn ../Cellar/node/24.2.0 /brew/opt/node
+    systemctl start ${unit}`)
+  await expect.poll(state, patience).toBe('dead success')
+
+  const ofNvm = '/root/.nvm/versions/node/v24.1.0/bin'
+  const output = await typed(`mkdir -p ${ofNvm}; ln /usr/local/bin/node ${ofNvm}
+    ${ofNvm}/node /usr/local/bin/etcd-deploy maintain --install --dry-run 2>&1`)
+  expect(output).toContain(`! the schedule needs ${ofNvm}/node, which belongs to one version`)
+  await typed('etcd-deploy maintain --uninstall')
+})
+
+const crontab = `#!/bin/sh
+if [ "$1" = -l ]; then cat /root/crontab; else cat >/root/crontab; fi
+`
+
 function typed(command: string): Promise<string> {
   return hostOutput('node2', `set -e; cd '${siteFolder}'; export HOME=/root; ${command}`)
 }

@@ -1,15 +1,16 @@
 import { readFile } from 'node:fs/promises'
-import { dirname } from 'node:path'
 
-import { syncPath, writeFiles } from '#base/durable-files.ts'
+import { writeFiles } from '#base/durable-files.ts'
 import { exitCode, usageError, type ExitCode } from '#base/errors.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import { withLocalSession, type LocalSession } from '#session/local-session.ts'
 import type { MaintainOptions } from '../command.ts'
 import { dayS, intervals, intervalText } from '../interval.ts'
-import { cronLine, jobOf, markOf, serviceText, timerText, type Job } from './job.ts'
-import { runProgram } from './programs.ts'
-import { obstacleOf, systemctl, unitsOf, type Units } from './systemd.ts'
+import { ownCronLines, removeCronLines } from './crontab.ts'
+import { cronLine, jobOf, type Job } from './job.ts'
+import { ownScheduler } from './own-scheduler.ts'
+import type { Scheduler } from './scheduler.ts'
+import { stableProgram } from './stable-paths.ts'
 import { runTrial } from './trial.ts'
 
 /** The output of `maintain --install --json`. */
@@ -26,54 +27,41 @@ export interface ScheduleJson {
 export function install(options: MaintainOptions): Promise<ExitCode> {
   return withLocalSession(options, async (session) => {
     const { cluster, printNote } = session
-    const job = jobOf(cluster)
+    const program = stableProgram()
+    const job = jobOf(cluster, program)
     refuseUnfit(job, options.every)
-    const units = unitsOf(cluster.name)
+    const scheduler = ownScheduler(cluster.name)
     const mayChange = options.dryRun !== true
-    const obstacle = await obstacleOf(units, { mayChange })
-    if (obstacle === undefined && mayChange) await confirmOther(session, job, units)
+    const obstacle = await scheduler.obstacle({ mayChange })
+    if (obstacle === undefined && mayChange) await confirmOther(session, job, scheduler)
     printNote('trial: maintain --dry-run, without a terminal, an SSH agent or your variables')
-    const { status, findings } = await runTrial(job, obstacle === undefined ? units : undefined)
+    const { status, findings } = await runTrial(job, obstacle === undefined ? scheduler : undefined)
     printNote('the trial has logged in to all hosts, and has read the secrets')
     for (const { host, message } of findings) printNote(`! ${host === undefined ? '' : `${host}: `}${message}`)
-    const everyS = options.every ?? status.maintenance?.advisedSeconds ?? dayS
+    const everyS = scheduler.intervalOf(options.every ?? status.maintenance?.advisedSeconds ?? dayS)
     const output: ScheduleJson = { v: 1, type: 'schedule', everySeconds: everyS, timer: null, cron: null }
-    const files = [
-      { path: units.service, content: serviceText(job, everyS, units.secretsFile), mode: 0o644 },
-      { path: units.timer, content: timerText(job, everyS), mode: 0o644 },
-    ]
+    const files = scheduler.files(job, everyS)
     let text = ''
     if (obstacle !== undefined) {
       output.cron = cronLine(job, everyS)
       printNote(`no timer was installed: ${obstacle}`)
-      printNote('add this line to your crontab (crontab -e):')
+      const previous = await ownCronLines(job)
+      for (const line of previous) printNote(`your crontab has: ${line}`)
+      printNote(
+        previous.length > 0 ? 'replace it with this line (crontab -e):' : 'add this line to your crontab (crontab -e):',
+      )
       text = `${output.cron}\n`
     } else if (mayChange) {
       writeFiles(files)
-      await start(units)
-      output.timer = units.timer
-      printNote(`${units.timer} runs maintain now, and every ${intervalText(everyS)}`)
-      printNote(`its output: ${['journalctl', ...units.scope, '-u', units.name].join(' ')}`)
+      await scheduler.start()
+      output.timer = scheduler.timer
+      printNote(`${scheduler.timer} runs maintain now, and every ${intervalText(everyS)}`)
+      for (const note of [...scheduler.notes, ...(await removeCronLines(job))]) printNote(note)
     } else text = files.map(({ path, content }) => `# ${path}\n${content}`).join('\n')
+    for (const warning of program.warnings) printNote(`! ${warning}`)
     process.stdout.write(options.json === true ? `${JSON.stringify(output)}\n` : text)
     return exitCode.done
   })
-}
-
-/**
- * Starts the timer and a first run. That run records the schedule on the hosts, so that `status` can report a timer
- * that never fires.
- */
-async function start(units: Units): Promise<void> {
-  const timer = `${units.name}.timer`
-  await systemctl(units, 'daemon-reload')
-  // Failed runs may have used up the start limit. This fails for a service that systemd has not loaded yet.
-  await runProgram(['systemctl', ...units.scope, 'reset-failed', `${units.name}.service`])
-  await systemctl(units, 'enable', timer)
-  for (const folder of [units.enabledIn, dirname(units.enabledIn)]) syncPath(folder)
-  await systemctl(units, 'restart', timer)
-  await systemctl(units, 'is-active', timer)
-  await systemctl(units, 'start', '--no-block', `${units.name}.service`)
 }
 
 function refuseUnfit({ words, environment }: Job, everyS: number | undefined): void {
@@ -88,9 +76,10 @@ function refuseUnfit({ words, environment }: Job, everyS: number | undefined): v
 }
 
 /** Two inventories may use the same name for their clusters. */
-async function confirmOther({ ask }: LocalSession, job: Job, { service }: Units): Promise<void> {
-  const mark = markOf(job)
-  if ((await readFile(service, 'utf8').catch(() => mark)).startsWith(mark)) return
+async function confirmOther({ ask }: LocalSession, job: Job, scheduler: Scheduler): Promise<void> {
+  const { service } = scheduler
+  const text = await readFile(service, 'utf8').catch(() => undefined)
+  if (text === undefined || scheduler.isFor(job, text)) return
   if (!(await ask.confirm(`${service} was not written for ${job.inventory}. Replace it?`, '--yes')))
     throw notConfirmed()
 }

@@ -6,6 +6,7 @@ import { exitCode, refusedError } from '#base/errors.ts'
 import { quoteIfNeeded } from '#base/quote.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { dayS, intervalText, longestRunS } from '../interval.ts'
+import { stableProgram } from './stable-paths.ts'
 
 /** How a schedule starts `maintain`. */
 export interface Job {
@@ -18,16 +19,17 @@ export interface Job {
   environment: Record<string, string>
 }
 
-export function jobOf({ name, file }: Pick<Cluster, 'name' | 'file'>): Job {
+export function jobOf({ name, file }: Pick<Cluster, 'name' | 'file'>, program = stableProgram()): Job {
+  const variables: NodeJS.ProcessEnv = { ...process.env, PATH: program.searchPath }
   const kept = ['PATH', 'XDG_CACHE_HOME', 'XDG_STATE_HOME'].flatMap((key) => {
-    const value = process.env[key]
+    const value = variables[key]
     return value === undefined ? [] : [[key, value] as const]
   })
   return {
     cluster: name,
     inventory: file,
     directory: dirname(file),
-    words: [process.execPath, process.argv[1] ?? '', 'maintain', file],
+    words: [...program.words, 'maintain', file],
     environment: { HOME: homedir(), ...Object.fromEntries(kept) },
   }
 }
@@ -118,7 +120,7 @@ export function cronLine(job: Job, wantedS: number): string {
 /** Vixie cron and most of its descendants read a command into a buffer of 1,000 bytes (`MAX_COMMAND`). */
 const longestCronCommand = 990
 
-const nightHour = 3
+export const nightHour = 3
 
 /**
  * Returns the schedule in UTC. In local time, systemd skips the hour that is repeated in autumn, and skips a whole day
@@ -134,7 +136,7 @@ function calendarOf(job: Job, everyS: number): string {
 }
 
 /** Clusters that share hosts or clients should not all restart members at the same moment. */
-function minuteOf({ cluster }: Job): number {
+export function minuteOf({ cluster }: Job): number {
   return createHash('sha256').update(cluster).digest().readUInt16BE() % 60
 }
 

@@ -1,14 +1,37 @@
 import { existsSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 
-import { syncPath } from '#base/durable-files.ts'
-import { DeployError } from '#base/errors.ts'
+import { removePath, syncPath, writeFiles } from '#base/durable-files.ts'
 import { ownUser } from '#base/own-user.ts'
-import { runProgram } from './programs.ts'
+import { markOf, serviceText, timerText, unitText, type Job } from './job.ts'
+import { mustRun, readOutput, runProgram, type Output } from './programs.ts'
+import type { Scheduler } from './scheduler.ts'
+
+export function systemdScheduler(name: string): Scheduler {
+  const units = unitsOf(name)
+  const { timer, service, secretsFile } = units
+  return {
+    timer,
+    service,
+    secretsFile,
+    notes: [`its output: ${['journalctl', ...units.scope, '-u', name].join(' ')}`],
+    obstacle: (options) => obstacleOf(units, options),
+    isFor: (job, text) => text.startsWith(markOf(job)),
+    intervalOf: (wantedS) => wantedS,
+    files: (job, everyS) => [
+      { path: service, content: serviceText(job, everyS, secretsFile), mode: 0o644 },
+      { path: timer, content: timerText(job, everyS), mode: 0o644 },
+    ],
+    runOnce: (job, options) => runOnce(units, job, options),
+    start: () => start(units),
+    remove: () => remove(units),
+  }
+}
 
 /** The units of one cluster in the systemd of the controller: that of the system for root, else the user's own. */
-export interface Units {
+interface Units {
   /** `--user`, or nothing. */
   scope: string[]
   name: string
@@ -16,15 +39,13 @@ export interface Units {
   timer: string
   /** The directory of the link that enables the timer. */
   enabledIn: string
-  /** The user may put variables with secrets there. */
   secretsFile: string
   /** A directory for files that last until the next boot, and the one for such units. */
   runtime: string
   temporaryFolder: string
 }
 
-export function unitsOf(cluster: string): Units {
-  const name = `etcd-deploy-maintain-${cluster.replaceAll(/[^\w.-]/g, '_')}`
+function unitsOf(name: string): Units {
   const isRoot = ownUser().uid === 0
   const config = isRoot ? '/etc' : join(homedir(), '.config')
   const runtime = isRoot ? '/run' : (process.env['XDG_RUNTIME_DIR'] ?? `/run/user/${ownUser().uid}`)
@@ -42,8 +63,8 @@ export function unitsOf(cluster: string): Units {
   }
 }
 
-/** Returns why this machine cannot run a timer, if so. With `mayChange`, lets the user's systemd run without login. */
-export async function obstacleOf({ scope }: Units, { mayChange }: { mayChange: boolean }): Promise<string | undefined> {
+/** With `mayChange`, lets the user's systemd run without login. */
+async function obstacleOf({ scope }: Units, { mayChange }: { mayChange: boolean }): Promise<string | undefined> {
   if (!existsSync('/run/systemd/system')) return 'this machine does not run systemd'
   if (scope.length === 0) return undefined
   const { username } = ownUser()
@@ -60,14 +81,48 @@ export async function obstacleOf({ scope }: Units, { mayChange }: { mayChange: b
 
 const lingering = '/var/lib/systemd/linger'
 
-export async function systemctl({ scope }: Units, ...args: string[]): Promise<void> {
-  const words = ['systemctl', ...scope, ...args]
-  const { code, stdout, stderr } = await runProgram(words)
-  if (code === 0) return
-  throw new DeployError({
-    message: 'systemd on this machine has failed',
-    tried: words.join(' '),
-    answered: `${stdout}${stderr}`.trim(),
-    next: 'fix this error, then run the same command again',
-  })
+/** Starts a temporary copy of the service. `systemd-run` would need a D-Bus of the user, which many servers lack. */
+async function runOnce(units: Units, job: Job, options: readonly string[]): Promise<Output> {
+  const name = `${units.name}-trial-${process.pid}.service`
+  const path = join(units.temporaryFolder, name)
+  const folder = await mkdtemp(join(units.runtime, 'etcd-deploy-trial-'))
+  const [out, err] = [join(folder, 'stdout'), join(folder, 'stderr')]
+  // A trial that hangs must end before `runProgram` gives up on systemctl, or it would stay.
+  const own = ['Type=oneshot', 'TimeoutStartSec=8min', `StandardOutput=file:${out}`, `StandardError=file:${err}`]
+  const content = unitText(job, options, units.secretsFile, own)
+  try {
+    writeFiles([{ path, content, mode: 0o644 }])
+    await systemctl(units, 'daemon-reload')
+    const started = await runProgram(['systemctl', ...units.scope, 'start', name])
+    const { stdout, stderr } = await readOutput({ stdout: out, stderr: err })
+    return { stdout, stderr: `${stderr}${started.stderr}` }
+  } finally {
+    await runProgram(['systemctl', ...units.scope, 'reset-failed', name])
+    for (const each of [path, folder]) await rm(each, { recursive: true, force: true })
+  }
+}
+
+async function start(units: Units): Promise<void> {
+  const timer = `${units.name}.timer`
+  await systemctl(units, 'daemon-reload')
+  // Failed runs may have used up the start limit. This fails for a service that systemd has not loaded yet.
+  await runProgram(['systemctl', ...units.scope, 'reset-failed', `${units.name}.service`])
+  await systemctl(units, 'enable', timer)
+  for (const folder of [units.enabledIn, dirname(units.enabledIn)]) syncPath(folder)
+  await systemctl(units, 'restart', timer)
+  await systemctl(units, 'is-active', timer)
+  await systemctl(units, 'start', '--no-block', `${units.name}.service`)
+}
+
+async function remove(units: Units): Promise<void> {
+  if (existsSync(units.timer)) await systemctl(units, 'disable', '--now', `${units.name}.timer`)
+  await systemctl(units, 'stop', `${units.name}.service`)
+  // This fails if the last run has succeeded, and systemd has forgotten the service.
+  await runProgram(['systemctl', ...units.scope, 'reset-failed', `${units.name}.service`])
+  for (const path of [units.timer, units.service]) removePath(path)
+  await systemctl(units, 'daemon-reload')
+}
+
+function systemctl({ scope }: Units, ...args: string[]): Promise<void> {
+  return mustRun(['systemctl', ...scope, ...args])
 }
