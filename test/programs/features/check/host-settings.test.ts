@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 
@@ -11,13 +11,14 @@ const script = shellFile(import.meta.url, '../../../../src/features/check/host-s
 
 type Files = Record<string, string>
 
-/** Runs the script on a host that has only these active units and these files. Files in bin/ are its programs. */
+/** Runs the script on a host with these active units, and these files from old to new. bin/ has its programs. */
 function findings(units: string, files: Files): string {
   const root = mkdtempSync(join(tmpdir(), 'host settings-'))
   const systemctl = `case ' ${units} ' in *" $3 "*) ;; *) exit 3 ;; esac`
-  for (const [path, text] of Object.entries({ 'bin/systemctl': systemctl, ...files })) {
+  for (const [timeS, [path, text]] of Object.entries({ 'bin/systemctl': systemctl, ...files }).entries()) {
     mkdirSync(dirname(join(root, path)), { recursive: true })
     writeFileSync(join(root, path), path.startsWith('bin/') ? `#!/bin/sh\n${text}\n` : text, { mode: 0o755 })
+    utimesSync(join(root, path), timeS, timeS)
   }
   const env = { PATH: `${root}/bin:/usr/bin:/bin`, LC_ALL: 'C' }
   const { status, stdout, stderr } = spawnSync('sh', ['-euc', script, 'sh', root], { env, encoding: 'utf8' })
@@ -83,6 +84,7 @@ test.each<[units: string, Files]>([
 test.each([
   [['var/log/journal/1f'], ''],
   [['var/log/journal/1f', 'run/log/journal/of-the-initrd'], ''],
+  [['run/log/journal/1f', 'var/log/journal/1f'], ''],
   [['run/log/journal/1f'], 'volatile-journal'],
   [['var/log/journal/1f', 'run/log/journal/1f'], 'volatile-journal'],
   [[], 'volatile-journal'],
