@@ -21,7 +21,8 @@ export async function runProgram(
   [program = '', ...args]: readonly string[],
   { input = '', ...options }: Options = {},
 ): Promise<Ended> {
-  const child = spawn(program, args, { timeout: 600_000, ...options, stdio: 'pipe' })
+  // If the program is missing, Node never clears the timer of `timeout`, which then keeps this process alive.
+  const child = spawn(program, args, { signal: AbortSignal.timeout(600_000), ...options, stdio: 'pipe' })
   // The exit code reports a program that ends without reading.
   child.stdin.on('error', () => {}).end(input)
   const ended = new Promise<number | null | Error>((resolve) => child.on('error', resolve).on('close', resolve))

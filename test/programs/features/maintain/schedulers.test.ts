@@ -9,6 +9,7 @@ import { quote } from '#base/quote.ts'
 import { ownCronLines, removeCronLines } from '#features/maintain/timer/crontab.ts'
 import { cronLine, type Job } from '#features/maintain/timer/job.ts'
 import { launchdScheduler } from '#features/maintain/timer/launchd.ts'
+import { runProgram } from '#features/maintain/timer/programs.ts'
 import type { Scheduler } from '#features/maintain/timer/scheduler.ts'
 
 let home: string
@@ -111,4 +112,13 @@ describe('the crontab', () => {
     expect(await removeCronLines(jobOf(''))).toEqual([expect.stringContaining('remove this line yourself')])
     expect(readFileSync(table())).toEqual(bytes)
   })
+})
+
+test('a missing program, such as crontab, leaves no timer that delays the exit', async () => {
+  const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length
+  const before = timers()
+  const runs = await Promise.all(Array.from({ length: 20 }, () => runProgram([join(home, 'missing')])))
+  expect(runs[0]?.code).toBeNull()
+  // Vitest has a few timers of its own.
+  expect(timers() - before).toBeLessThan(20 / 2)
 })
