@@ -17,7 +17,7 @@ let home: string
 beforeEach(() => {
   home = mkdtempSync(join(tmpdir(), `it's <100%> & $x-`))
   const programs = {
-    launchctl: `exec ${quote(process.execPath)} ${quote(join(import.meta.dirname, 'launchctl.mjs'))} "$@"`,
+    launchctl: `exec ${quote(process.execPath)} ${quote(join(import.meta.dirname, 'launchctl.ts'))} "$@"`,
     crontab: 'if [ "$1" = -l ]; then cat "$HOME/table"; else cat >"$HOME/table"; fi',
     sleep: '',
   }
