@@ -27,7 +27,7 @@ export interface OperationRecord {
    * never stores such a record, except inside another record.
    */
   claimed?: true
-  /** The last stage in `told` of the record on a host. It counts only if `pki/` confirms it. */
+  /** The last stage in `told` of the record on a host. It counts only if most hosts have it and `pki/` confirms it. */
   claimedPause?: string
 }
 

@@ -3,6 +3,7 @@ import { endOfOptions, storedSuggestion, suggest } from '#base/suggest.ts'
 import { traitsOf } from '#engine/operation-traits.ts'
 import { finishCommand, operationText, type OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
+import { quorumOf } from '#etcd/quorum.ts'
 import type { NodeName } from '#inventory/model.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { StoredState } from '#state/state.ts'
@@ -21,7 +22,13 @@ export function unfinishedOperation(
 /** The record that most hosts have, so that one host cannot hide that of the others. */
 function commonClaim(observed: ObservedState): OperationRecord | undefined {
   const claims = reachedHosts(observed).flatMap(([, on]) => on.operation ?? [])
-  return [...Map.groupBy(claims, operationText).values()].toSorted((a, b) => b.length - a.length)[0]?.[0]
+  const [same = []] = [...Map.groupBy(claims, operationText).values()].toSorted((a, b) => b.length - a.length)
+  if (same[0] === undefined) return undefined
+  const { claimedPause: _, ...claim } = same[0]
+  // The text of a claim omits its pause, so that needs a majority of its own.
+  const isCommon = ({ claimedPause }: OperationRecord): boolean =>
+    same.filter((other) => other.claimedPause === claimedPause).length >= quorumOf(observed.hosts.size)
+  return same.find(isCommon) ?? claim
 }
 
 /** Whether another controller has finished the operation. Resuming it here would restore an outdated state. */

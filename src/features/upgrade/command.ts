@@ -6,7 +6,7 @@ import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import { quorumOf } from '#etcd/quorum.ts'
-import { parseVersion, sameSeries } from '#etcd/releases/versions.ts'
+import { atLeast, parseVersion, sameSeries } from '#etcd/releases/versions.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { countWarnings } from '#inventory/rules/all.ts'
 import { observeHosts } from '#observe/hosts.ts'
@@ -77,8 +77,9 @@ function operationOf(session: Session, options: OperationOptions, asked: Cluster
           ? {}
           : { lacks: [`the version was ${from}`] }
       // An outdated inventory can name an older release, and one host must not turn that into a downgrade.
-      const isCommon = hostsClaiming(claim, observed).length >= quorumOf(cluster.nodes.length)
-      const isInInventory = cluster.version === to && (isCommon || checkOutdated(cluster, observed).length === 0)
+      const majority = quorumOf(cluster.nodes.length)
+      const isUpward = releases.length >= majority && releases.every((release) => atLeast(to, release))
+      const isInInventory = cluster.version === to && (isUpward || hostsClaiming(claim, observed).length >= majority)
       if (asked === undefined && !isInInventory) return { lacks: [] }
       const { version } = asked ?? cluster
       // Check the version step, as a record from a host does not prove that it was checked. Skip this if a member

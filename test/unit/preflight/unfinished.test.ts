@@ -99,7 +99,7 @@ test('uses the record of the controller, or else that of any host', () => {
     ['node2', host(of, 'node2', { operation: onHosts })],
     ['node3', away],
   ] as const)
-  expect(unfinishedOperation({ hosts }, undefined)).toBe(onHosts)
+  expect(unfinishedOperation({ hosts }, undefined)).toEqual(onHosts)
   expect(unfinishedOperation({ hosts }, record)).toBe(record)
   expect(unfinishedOperation({ hosts: new Map([['node1', host(of, 'node1')]]) }, undefined)).toBeUndefined()
 })

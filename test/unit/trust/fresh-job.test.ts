@@ -118,6 +118,14 @@ describe('rotate-certs --ca --continue', () => {
     expect(await run()).toMatchObject({ told })
   })
 
+  test('passes no later pause of an older release because one host claims it', async () => {
+    await beginCa()
+    handOut()
+    claim({ name, args, told: [stage] })
+    claim({ name, args, told: [stage, 'certificates of the new CA'] }, ['node1'])
+    expect(await run()).toMatchObject({ told: [stage] })
+  })
+
   test('does not roll back because a host says so', async () => {
     await beginCa()
     await store.records.rememberPause(pause)
@@ -175,6 +183,12 @@ test.each([
   claim({ name: 'upgrade', args: { from: '3.6.17', to } }, hosts)
   const own = await resumed((options) => upgrade(undefined, options), { version })
   expect(own).toEqual(resumes ? expect.objectContaining({ args: { from: '3.6.17', to } }) : 'refused')
+})
+
+test('one host cannot downgrade members that are stopped', async () => {
+  for (const host of fake.hosts.values()) host.runs = false
+  claim({ name: 'upgrade', args: { from: '3.6.17', to: '3.6.1' } }, ['node1'])
+  expect(await resumed((options) => upgrade(undefined, options), { version: '3.6.1' })).toBe('refused')
 })
 
 describe.each<[string, Command]>([
