@@ -56,15 +56,22 @@ test('after down, the passwords that the cluster had at its end stay', long, asy
   expect([await logsIn('hand', 'first'), await logsIn('db', 'managed')]).toEqual([true, true])
 })
 
-test('after the loss of the host, only a password that pki/ knows to be current stays', long, async () => {
-  await hostOutput('node1', 'echo second | etcdctl user passwd hand --interactive=false')
-  await labReset(['node1'])
-  expect(warned(await restore('closed', 4), 'user-locked')).toEqual([expect.stringContaining('user hand')])
-  expect([await logsIn('hand', 'first'), await logsIn('db', 'managed')]).toEqual([false, true])
-})
-
 test('data from before auth enable does not open the cluster', long, async () => {
   await labReset(['node1'])
   await restore('open', 4)
   expect([await isOpen(), await logsIn('hand', 'first')]).toEqual([false, false])
+})
+
+test('after the loss of the host, only a password that pki/ knows to be current stays', long, async () => {
+  site.remove()
+  site = await newCluster(['node1'], { tls: { clients: { app: { cn: false } } } })
+  tls = await tlsOf(site, 'app')
+  await hostOutput('node1', 'etcdctl user add hand:first')
+  site.edit({ auth: { users } })
+  await expectDone(site.run(['auth enable', '--yes', '--allow-downtime'], withPassword))
+  await expectDone(site.run(['snapshot save', file('closed')]))
+  await hostOutput('node1', 'echo second | etcdctl user passwd hand --interactive=false')
+  await labReset(['node1'])
+  expect(warned(await restore('closed', 4), 'user-locked')).toEqual([expect.stringContaining('user hand')])
+  expect([await logsIn('hand', 'first'), await logsIn('db', 'managed')]).toEqual([false, true])
 })

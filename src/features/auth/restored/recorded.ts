@@ -36,8 +36,7 @@ export function currentPasswords(
     if (kind === 'keep' || kind === 'none') return false
     if (set?.revision === undefined || data.revision < set.revision) return false
     // Each cluster counts its own revisions, so the data of an earlier one may have a higher one and an older password.
-    const isOnlyPassword = history.length === 1 && history[0]?.at !== ''
-    return (history.at(-1)?.hash ?? set.hash) === set.hash && (isFirstCluster || isOnlyPassword)
+    return isFirstCluster && (history.at(-1)?.hash ?? set.hash) === set.hash
   }
   return new Set([...data.users].flatMap(([user, { hash }]) => (isCurrent(user, hash) ? [user] : [])))
 }

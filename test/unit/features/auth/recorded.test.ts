@@ -80,8 +80,9 @@ test('the revision proves nothing if an earlier cluster may have had another pas
   await form('b')
   await set(['old', 'new'], '11')
   expect(isCurrent(missing)).toBe(false)
+  // The earlier cluster may have got its password from etcdctl.
   await set(['only'], '11')
-  expect(isCurrent(missing)).toBe(true)
+  expect(isCurrent(missing)).toBe(false)
 })
 
 test('the data that down has left decides about every password', async () => {
