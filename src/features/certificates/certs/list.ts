@@ -75,7 +75,7 @@ interface Shown {
   colors: Colors
   columns: number
   isWide: boolean
-  /** Scripts compare the days as a number. */
+  /** Scripts compare the days as a number, or search for the word `expired`. */
   isForPerson: boolean
 }
 
@@ -122,7 +122,7 @@ function row(entry: CertificateEntry, due: boolean, { now, colors, isForPerson }
     due ? { text: left, style: colors.red } : left,
     serial,
     onHostsText(entry),
-    [...dnsNames, ...ipAddresses].join(' '),
+    [...dnsNames, ...ipAddresses, ...(!isForPerson && days < 0 ? ['(expired)'] : [])].join(' '),
   ]
 }
 

@@ -188,6 +188,13 @@ describe('certs list', () => {
     expect((await at.certs('list', '--local')).stdout).toMatch(/^app client .* CN=app .* [\d-]{10} +0 +[\dA-Fa-f]+ /m)
   })
 
+  test('a pipe also gets the word expired', async ({ onTestFinished }) => {
+    await issue('app', 'client', 1)
+    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 4 * 86_400_000 })
+    onTestFinished(() => void vi.useRealTimers())
+    expect((await at.certs('list', '--local')).stdout).toMatch(/^app client .* -\d +[\dA-Fa-f]+ .*expired/m)
+  })
+
   test('on a terminal without --wide, the table fits in 80 columns', async ({ onTestFinished }) => {
     const { isTTY } = process.stdout
     vi.stubEnv('NO_COLOR', '1')
