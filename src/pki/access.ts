@@ -73,7 +73,7 @@ function keepsPermissions(folder: string): boolean {
     createFile({ path: probe, content: '', mode: 0o600 })
     const { mode, uid } = lstatSync(probe)
     removePath(probe)
-    return (mode & 0o077) === 0 && uid === process.getuid?.()
+    return (mode & 0o077) === 0 && uid === process.geteuid?.()
   } catch {
     return true
   }

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
 
 import { DeployError, exitCode } from '#base/errors.ts'
 import { createPki, openPki } from '#pki/open.ts'
@@ -70,11 +70,12 @@ describe('an unsafe directory is refused', () => {
     expect(await openPki(dir, 'prod')).toBeDefined()
   })
 
-  test.runIf(process.getuid?.() === 0)('if it belongs to another user', async () => {
+  test('if it belongs to another user', async ({ onTestFinished }) => {
     await create()
-    execFileSync('chown', ['-R', '12345', dir])
+    const getuid = vi.spyOn(process as Required<typeof process>, 'getuid').mockReturnValue(12345)
+    onTestFinished(() => getuid.mockRestore())
     const { message, next } = await refusal()
-    expect(message).toContain('belongs to user ID 12345, but etcd-deploy runs as 0')
-    expect(next).toEqual([`sudo chown -R 0 ${dir}`])
+    expect(message).toContain(`belongs to user ID ${statSync(dir).uid}, but etcd-deploy runs as 12345`)
+    expect(next).toEqual([`sudo chown -R 12345 ${dir}`])
   })
 })
