@@ -25,8 +25,8 @@ const warned = (run: Run, code: string): string[] =>
   eventsOf(run, 'warning').flatMap((each) => (each.code === code ? each.message : []))
 
 /** No restore has the variable with the password of db. */
-async function restore(name: string, code: number): Promise<Run> {
-  const run = await site.run(['snapshot restore', file(name), '--yes'])
+async function restore(name: string, code: number, ...options: string[]): Promise<Run> {
+  const run = await site.run(['snapshot restore', file(name), '--yes', ...options])
   expect(run.code, eventText(run)).toBe(code)
   return run
 }
@@ -43,7 +43,7 @@ afterAll(() => site.remove())
 test('authentication that was never on stays off, and a password stays', long, async () => {
   site.edit({ auth: { users } })
   await labReset(['node1'])
-  expect(warned(await restore('open', 0), 'auth-off')).toHaveLength(1)
+  expect(warned(await restore('open', 0, '--replace'), 'auth-off')).toHaveLength(1)
   expect(await isOpen()).toBe(true)
   await expectDone(site.run(['auth enable', '--yes', '--allow-downtime'], withPassword))
   expect([await isOpen(), await logsIn('hand', 'first')]).toEqual([false, true])
@@ -58,7 +58,7 @@ test('after down, the passwords that the cluster had at its end stay', long, asy
 
 test('data from before auth enable does not open the cluster', long, async () => {
   await labReset(['node1'])
-  await restore('open', 4)
+  await restore('open', 4, '--replace')
   expect([await isOpen(), await logsIn('hand', 'first')]).toEqual([false, false])
 })
 
@@ -72,6 +72,6 @@ test('after the loss of the host, only a password that pki/ knows to be current 
   await expectDone(site.run(['snapshot save', file('closed')]))
   await hostOutput('node1', 'echo second | etcdctl user passwd hand --interactive=false')
   await labReset(['node1'])
-  expect(warned(await restore('closed', 4), 'user-locked')).toEqual([expect.stringContaining('user hand')])
+  expect(warned(await restore('closed', 4, '--replace'), 'user-locked')).toEqual([expect.stringContaining('user hand')])
   expect([await logsIn('hand', 'first'), await logsIn('db', 'managed')]).toEqual([false, true])
 })
