@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { cp, mkdtemp, rm } from 'node:fs/promises'
+import { cp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
@@ -31,7 +31,10 @@ export async function startUserMachine(suite: string, packages: readonly string[
   await needProgram('slirp4netns', 'slirp4netns')
   const all = ['systemd', 'systemd-sysv', 'dbus', 'ca-certificates', 'procps', ...packages]
   const tarball = await rootTarball({ suite, architecture, packages: all, script: withoutHardware })
-  const root = await mkdtemp(join(folders.base, '.machine-'))
+  // A fixed name, so that the next start deletes what a killed run has left.
+  const root = join(folders.base, `machine-${suite}`)
+  await rm(root, { recursive: true, force: true })
+  mkdirSync(root)
   await mustRun('tar', ['-C', root, '--numeric-owner', '-xpf', tarball])
   await copyNetworkSettings(root)
 
@@ -95,7 +98,7 @@ export async function startUserMachine(suite: string, packages: readonly string[
 async function copyNetworkSettings(root: string): Promise<void> {
   const certificates = '/usr/local/share/ca-certificates'
   if (existsSync(certificates)) await cp(certificates, join(root, certificates), { recursive: true })
-  await mustRun('chroot', [root, 'update-ca-certificates'])
+  await mustRun('chroot', [root, 'update-ca-certificates'], { env: { TMPDIR: '/tmp' } })
   writeFileSync(join(root, 'etc/profile.d/ca.sh'), 'export NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt\n')
   const ofApt = ['Acquire::http', 'Acquire::https', 'Acquire::Check-Date', 'Acquire::Check-Valid-Until']
   writeFileSync(join(root, 'etc/apt/apt.conf.d/99machine'), await mustRun('apt-config', ['dump', ...ofApt]))
