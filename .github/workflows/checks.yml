@@ -58,5 +58,6 @@ jobs:
         run: brew install openssl@3 && echo "$(brew --prefix openssl@3)/bin" >>"$GITHUB_PATH"
       - run: npm ci
       - run: npm run test:unit
+      - run: npm run test:programs
       - name: Install the npm package
         run: npm pack && npm install -g ./etcd-deploy-*.tgz && etcd-deploy --help
