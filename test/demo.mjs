@@ -7,8 +7,9 @@ const problem = cloneProblem() ?? engineProblem() ?? (install() && build() ? und
 if (problem !== undefined) console.error(problem)
 process.exitCode = problem === undefined ? runTypeScript('test/lab/demo.ts') : 1
 
+/** Also for `--down`: without access to the engine, the hosts would keep running unnoticed. */
 function engineProblem() {
-  if (process.argv.some((argument) => ['--down', '--help'].includes(argument))) return undefined
+  if (process.argv.includes('--help')) return undefined
   const plan = planEngine(readMachine())
   return 'problem' in plan ? plan.problem : undefined
 }

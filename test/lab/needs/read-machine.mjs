@@ -53,8 +53,9 @@ export function composeProgram() {
  */
 function askDocker(command) {
   const { status, stdout, stderr, error } = docker(command, '--format', '{{json .}}')
-  if (status === 0) return { json: JSON.parse(stdout) }
-  return { error: error?.message ?? stderr.trim().replaceAll(/\s*\n\s*/g, ' ') }
+  if (status === 0 && /^\{.*\}$/.test(stdout.trim())) return { json: JSON.parse(stdout) }
+  const text = error?.message ?? (stderr.trim() || stdout.trim() || `exit code ${status}`)
+  return { error: text.replaceAll(/\s*\n\s*/g, ' ') }
 }
 
 /** @param {string[]} args */
