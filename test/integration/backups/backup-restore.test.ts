@@ -55,6 +55,16 @@ test.skipIf(isReleaseRun)(
     await expectDone(site.run(['snapshot restore', '--latest', '--cluster-id', ids[1]!]))
     expect(await value()).toBe('first\n')
 
+    await hostOutput('node1', 'etcdctl put key renamed')
+    await stopTimer()
+    await expectDone(site.run('backup now'))
+    const rename = 'for end in db info; do mv "${info%.info}.$end" "${info%/*}/before-upgrade.$end"; done'
+    await hostOutput('node1', `info=$(ls -t /var/backups/etcd/*/*.info | head -n 1); ${rename}`)
+    expect((await site.run('backup list')).stdout).toContain('"name":"before-upgrade"')
+    await expectDone(site.run(['down', '--yes']))
+    await expectDone(site.run(['snapshot restore', 'before-upgrade']))
+    expect(await value()).toBe('renamed\n')
+
     await expectDone(site.run(['down', '--purge', '--yes']))
     writeFileSync(`${file}.gz`, gzipSync(stdout))
     await expectDone(site.run(['snapshot restore', `${file}.gz`]))
