@@ -1,7 +1,11 @@
 # Functions of find-etcd.sh that describe the unit in which an etcd runs.
 
 . ./related-units.sh
-control_group_of() { sed -n 's/^\([0-9]*:name=systemd\|0:\):\(.*\)$/\2/p' "$1/cgroup" 2>/dev/null | head -n 1; }
+# With cgroup v2, an unused hierarchy of v1 is still listed if anything on the same kernel has mounted it, such as an old container.
+control_group_of() {
+  if [ -e /sys/fs/cgroup/cgroup.controllers ]; then hierarchy=0:; else hierarchy='[0-9]*:name=systemd\|0:'; fi
+  sed -n "s/^\($hierarchy\):\(.*\)\$/\2/p" "$1/cgroup" 2>/dev/null | head -n 1
+}
 property() { systemctl show "$1" -p "$2" 2>/dev/null | sed 's/^[^=]*=//'; }
 # The unit of a script that runs this etcd in a container of the same name, as kubespray does.
 wrapper_of() {
