@@ -1,6 +1,10 @@
+import { existsSync } from 'node:fs'
+
 import type { CommandUnknownOpts } from '@commander-js/extra-typings'
 
+import { quoteIfNeeded } from '#base/quote.ts'
 import { endOfOptions, retyped } from '#base/suggest.ts'
+import { parseTime } from '#base/written-time.ts'
 import { wholeName } from '#session/command-options.ts'
 import { isList } from './repeated-options.ts'
 import { optionOf, wordsOf, type Word } from './words.ts'
@@ -14,13 +18,18 @@ export function misuseOf(
   args: readonly string[],
 ): { error: string } | { warning?: string } {
   const words = wordsOf(command, args.slice(0, endOfOptions(args)))
-  const checks = [missingValue, switchInsideCommand, hostAfterHelp, foreignOption, listWithSpaces]
+  const isHelp = words.some(({ flag }) => flag === '--help' || flag === '-h')
+  const checks = [
+    missingValue,
+    switchInsideCommand,
+    ...(isHelp ? [] : [unquotedTime, foreignOption, listWithSpaces, nodeAsInventory]),
+  ]
   const finding = checks.map((check) => check(command, words, args)).find(Boolean)
   if (finding !== undefined)
     return { error: `error: ${finding.join('\n')}\n(${wholeName(command)} --help shows its options)\n` }
-  // `exec dnf upgrade -y` is ambiguous.
-  const [last] = switchesAfterCommand(command, words, args)
-  return last === undefined ? {} : { warning: `! ${last.flag} counts for etcd-deploy; ${passIt}\n` }
+  const doubts = [switchAfterCommand, hostAfterHelp, negatedOption].map((check) => check(command, words, args))
+  const warning = doubts.map((doubt) => (doubt === undefined ? '' : `! ${doubt.join('; ')}\n`)).join('')
+  return warning === '' ? {} : { warning }
 }
 
 /** If a variable is empty, `--out $DIR --yes` would write to a directory `--yes`. */
@@ -43,6 +52,55 @@ const switchInsideCommand: Check = (command, words, args) => {
   return inside && [`${inside.flag} is also an option of etcd-deploy`, passIt]
 }
 
+/** `exec dnf upgrade -y` is ambiguous. */
+const switchAfterCommand: Check = (command, words, args) => {
+  const [last] = switchesAfterCommand(command, words, args)
+  return last && [`${last.flag} counts for etcd-deploy`, passIt]
+}
+
+/** `keys restore --at 2026-03-01 14:02` would restore the prefix `14:02` as of midnight. */
+const unquotedTime: Check = (_, words) => {
+  for (const [at, { option, texts }] of words.entries()) {
+    if (option === undefined || !/<(time|moment)>/.test(option.flags)) continue
+    const parts = [texts[1] ?? texts.join('').replace(/^[^=]*=?/, '')]
+    let time: string | undefined
+    for (const { flag, texts: next } of words.slice(at + 1)) {
+      // A zone such as -03:00 looks like an option.
+      if (flag !== undefined && !/^-\d/.test(flag)) break
+      parts.push(...next)
+      if (next[0]?.trim() !== '' && parseTime(parts.join(' '), Date.now()) !== undefined) time = parts.join(' ')
+    }
+    if (time !== undefined)
+      return [
+        `the time of ${option.long} has spaces, so it needs quotes`,
+        `write ${option.long} ${quoteIfNeeded(time)}`,
+      ]
+  }
+  return undefined
+}
+
+/** commander keeps the last of `--cn a --no-cn`. */
+const negatedOption: Check = (_, words) => {
+  const options = words.flatMap(({ option }) => option ?? []).toReversed()
+  for (const last of options) {
+    const other = options.find((each) => each.attributeName() === last.attributeName() && each.negate !== last.negate)
+    if (other !== undefined)
+      return [`${other.long} and ${last.long} are both given, and only ${last.long} counts`, 'give only one']
+  }
+  return undefined
+}
+
+/** Users type `stop node1` if they mean `stop --on node1`. The name of an inventory has an extension. */
+const nodeAsInventory: Check = (command, words) => {
+  if (command.registeredArguments[0]?.name() !== 'inventory' || optionOf(command, '--on') === undefined)
+    return undefined
+  const names = words.filter(isArgument).flatMap(({ texts }) => texts)
+  const isUnknown = words.some(({ flag, option }) => flag !== undefined && option === undefined)
+  if (isUnknown || names.length === 0 || names.some((name) => !/^[a-z][\w,-]*$/i.test(name) || existsSync(name)))
+    return undefined
+  return [`${names[0]} is not an inventory file`, `if it is a node, write --on ${names.join(',')}`]
+}
+
 /** Other tools name a host with `-h`. */
 const hostAfterHelp: Check = (command, words) => {
   const isMistaken = words.some(({ flag }, at) => flag === '-h' && isArgument(words[at + 1]))
@@ -63,10 +121,11 @@ const usualOptions: readonly [typed: RegExp, meant: string][] = [
 const foreignOption: Check = (command, words, args) => {
   const at = words.findIndex(({ flag, option }) => flag !== undefined && option === undefined)
   const { flag, texts: [text = ''] = [] } = words[at] ?? {}
-  if (flag === undefined || words.some((word) => word.flag === '--help' || word.flag === '-h')) return undefined
+  if (flag === undefined) return undefined
   const path = wholeName(command).split(' ').slice(1)
   const value = text.slice(flag.length + 1)
   const unknown = `unknown option '${flag}'`
+  if (command.name() === 'exec' && words.slice(0, at).some(isArgument)) return [unknown, passIt]
   const replaced = (name: readonly string[], instead: string[], length = 1, others = words): Finding => {
     const texts = others.flatMap((word) => {
       const distance = words.indexOf(word) - at

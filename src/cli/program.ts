@@ -6,6 +6,7 @@ import { allFeatures } from '#features/all.ts'
 import { examples } from '#session/command-options.ts'
 import { addCompletion } from './completion-program.ts'
 import { showInGroups } from './overview.ts'
+import { expandPathOptions } from './path-options.ts'
 import { acceptReleasedSpellings } from './released-spellings.ts'
 import { keepRepeatedOptions } from './repeated-options.ts'
 
@@ -21,7 +22,10 @@ export function program(version: string, end: (code: number) => void): Command {
       examples(['up inventory.ts', 'status', 'plan --detailed-exitcode', 'snapshot save backup.db']),
     )
 
-  root.hook('preAction', (_, command) => suggestFor(command.getOptionValue('inventory') as string | undefined))
+  root.hook('preAction', (_, command) => {
+    for (const warning of expandPathOptions(command)) process.stderr.write(`! ${warning}\n`)
+    suggestFor(command.getOptionValue('inventory') as string | undefined)
+  })
   useFeatures(allFeatures)
   for (const addCommands of allFeatures.flatMap(({ commands }) => commands)) addCommands(root, end)
   addCompletion(root, end)

@@ -44,6 +44,14 @@ export function pastTime(text: string, flag: string, nowMs: number): TimeMoment 
   )
 }
 
+/** Says which occurrence of an ambiguous local time is used. */
+export function ambiguityWarnings({ timeMs, againMs }: TimeMoment) {
+  if (againMs === undefined) return []
+  const message = `the clocks showed this time twice, at the end of summer time; the first is used: ${timeText(timeMs)}`
+  const next = [`for the second, write '${timeText(againMs)}'`]
+  return [{ type: 'warning', code: 'time-ambiguous', message, next } as const]
+}
+
 /** `2026-03-01 14:02:30 +01:00`, in the zone of the controller. `--at` accepts this form. */
 export function timeText(timeMs: number): string {
   const offset = -new Date(timeMs).getTimezoneOffset()

@@ -14,7 +14,8 @@ export function nodeNamed(
   // A user who types node9 does not mean node1.
   const similar = names.filter((each) => withoutNumber(each) !== withoutNumber(name))
   const close = nearest(name, similar)
-  throw usageError(`${option === undefined ? '' : `${option}: `}the inventory has no node ${name}`, [
+  const problem = name === '' ? 'the name of a node is empty' : `the inventory has no node ${name}`
+  throw usageError(`${option === undefined ? '' : `${option}: `}${problem}`, [
     close === undefined ? `nodes are ${names.join(', ')}` : `did you mean ${close}?`,
     ...next,
   ])

@@ -10,6 +10,7 @@ import { importsOf, loadModule } from './loading/module.ts'
 import type { Cluster } from './model.ts'
 import { examineInventory, refusal } from './resolve.ts'
 import { mayRepeatKeys } from './source/may-repeat-keys.ts'
+import { overflowingShifts } from './source/overflowing-shifts.ts'
 import { readSource } from './source/read.ts'
 
 const modules = ['inventory', 'etcd-deploy.config'].flatMap((name) =>
@@ -35,7 +36,7 @@ export async function openInventory(
   const source = (): Promise<string> => readSource(file).catch(() => '')
   const examined = examineInventory(inventory, { file, connects })
   if (examined.kind === 'right') {
-    examined.cluster.warnings.push(...(await repeatedKeyWarnings(file)))
+    examined.cluster.warnings.push(...(await sourceWarnings(file)))
     return { file, inventory, cluster: examined.cluster, source }
   }
   const { linesOf } = await import('./source/line-of.ts')
@@ -43,13 +44,12 @@ export async function openInventory(
 }
 
 /** Checks the inventory and the files that it imports. The parser is slow to load, so a scan comes first. */
-async function repeatedKeyWarnings(inventory: string): Promise<string[]> {
+async function sourceWarnings(inventory: string): Promise<string[]> {
   const warnings = [inventory, ...importsOf(inventory)].map(async (file) => {
     const source = await readSource(file).catch(() => '')
-    if (!mayRepeatKeys(source)) return []
-    const { repeatedKeys } = await import('./source/repeated-keys.ts')
+    const repeated = mayRepeatKeys(source) ? (await import('./source/repeated-keys.ts')).repeatedKeys(source) : []
     const place = file === inventory ? '' : `${relative(dirname(inventory), file)}: `
-    return repeatedKeys(source).map((warning) => place + warning)
+    return [...repeated, ...overflowingShifts(source)].map((warning) => place + warning)
   })
   return (await Promise.all(warnings)).flat()
 }
@@ -77,11 +77,7 @@ export async function readInventory(path: string): Promise<Loaded> {
     if (/\.([mc]?[jt]s|json)$/i.test(file) && !isFolder)
       throw usageError(`${file} has capitals in its extension`, 'rename it, so that the extension is in lower case')
     if (isFolder) throw usageError(`${file} is a directory: name the inventory in it`)
-    throw usageError(
-      `${file} is not an inventory: a TypeScript, JavaScript or JSON file (.ts, .mts, .js, .mjs, .json)`,
-      // Users type `restart node1` if they mean `restart --on node1`.
-      /^[\w-]+$/.test(path) ? `if ${path} is a node: --on ${path}` : [],
-    )
+    throw usageError(`${file} is not an inventory: a TypeScript, JavaScript or JSON file (.ts, .mts, .js, .mjs, .json)`)
   }
   const result = await explorer()
     .load(file)

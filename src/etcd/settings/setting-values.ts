@@ -51,9 +51,11 @@ function readWhole(flag: Flag, value: unknown): ReadValue {
 
 function readBytes(_flag: Flag, value: unknown): ReadValue {
   const bytes = typeof value === 'string' ? byteCount(value) : wholeNumber(value)
-  return bytes !== undefined && bytes >= 0
-    ? { value: String(bytes) }
-    : mustBe("a size such as '8GiB' or a number of bytes", value)
+  if (bytes !== undefined && bytes >= 0) return { value: String(bytes) }
+  const bad = mustBe("a size such as '8GiB' or a number of bytes", value)
+  return typeof value === 'number' && value <= -(2 ** 20)
+    ? { ...bad, next: 'in JavaScript, << overflows at 2 GiB' }
+    : bad
 }
 
 function readDuration(flag: Flag, value: unknown): ReadValue {

@@ -1,5 +1,6 @@
 import { usageError, type ExitCode } from '#base/errors.ts'
-import { pastTime } from '#etcd/moment.ts'
+import type { RunEvent } from '#engine/events.ts'
+import { ambiguityWarnings, pastTime } from '#etcd/moment.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
 import { withSession } from '#session/session.ts'
@@ -22,9 +23,10 @@ export function diagnose(options: DiagnoseOptions): Promise<ExitCode> {
   return toExitCode(options, async () => {
     const { from, out } = options
     if (from !== undefined) return report(await readRecording(from), options, (text) => process.stdout.write(text))
-    const period = periodOf(options, Date.now())
+    const { warnings, ...period } = periodOf(options, Date.now())
     if (out !== undefined) await refuseTarget(out)
     return withSession({ command: 'diagnose', stdout: 'answer' }, options, async (session) => {
+      for (const warning of warnings) session.emit(warning)
       const recording = await collect(session, period)
       if (out !== undefined) saveRecording(out, recording)
       const code = await report(recording, options, session.answer)
@@ -35,11 +37,16 @@ export function diagnose(options: DiagnoseOptions): Promise<ExitCode> {
   })
 }
 
-export function periodOf({ since, until }: Pick<DiagnoseOptions, 'since' | 'until'>, nowMs: number): Period {
-  const timeOf = (text: string, flag: string): number => pastTime(text, flag, nowMs).timeMs
-  const untilMs = until === undefined || until === 'now' ? undefined : timeOf(until, '--until')
-  const sinceMs = since === undefined ? Math.max(0, (untilMs ?? nowMs) - 3_600_000) : timeOf(since, '--since')
-  if (sinceMs < (untilMs ?? Infinity)) return { sinceMs, untilMs }
+export function periodOf(
+  { since, until }: Pick<DiagnoseOptions, 'since' | 'until'>,
+  nowMs: number,
+): Period & { warnings: RunEvent[] } {
+  const end = until === undefined || until === 'now' ? undefined : pastTime(until, '--until', nowMs)
+  const start = since === undefined ? undefined : pastTime(since, '--since', nowMs)
+  const untilMs = end?.timeMs
+  const sinceMs = start?.timeMs ?? Math.max(0, (untilMs ?? nowMs) - 3_600_000)
+  const warnings = [start, end].flatMap((moment) => (moment === undefined ? [] : ambiguityWarnings(moment)))
+  if (sinceMs < (untilMs ?? Infinity)) return { sinceMs, untilMs, warnings }
   throw usageError('--since must be earlier than --until', 'for example: --since 6h --until 5h')
 }
 

@@ -1,5 +1,6 @@
 import { Option, type Command } from '@commander-js/extra-typings'
 
+import { endOfOptions } from '#base/suggest.ts'
 import { allowDowntime, withHostOptions, withFile } from '#session/command-options.ts'
 import { declareCommand } from '#session/declare-command.ts'
 
@@ -38,6 +39,11 @@ export function addExec(root: Command, end: (code: number) => void): void {
       if (options.rolling !== true && (needsNoWords || options.allowDowntime === true))
         command.error('error: --reboot, --allow-downtime, --continue and --abort need --rolling')
       if (words.length === 0 && !needsNoWords) command.error("error: missing required argument 'command'")
+      const afterDashes = root.args.slice(endOfOptions(root.args) + 1)
+      if (words.length > afterDashes.length) {
+        const mistake = await (await import('./node-as-command.ts')).nodeAsCommand(words, options)
+        if (mistake !== undefined) command.error(mistake)
+      }
       if (options.rolling === true) end(await (await import('./rolling.ts')).execRolling(words, options))
       else end(await (await import('./command.ts')).exec(words, options))
     })

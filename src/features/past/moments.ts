@@ -1,5 +1,14 @@
 import { suggest } from '#base/suggest.ts'
-import { markBefore, markText, timesAround, timesText, timeText, type Moment, type TimeMark } from '#etcd/moment.ts'
+import {
+  ambiguityWarnings,
+  markBefore,
+  markText,
+  timesAround,
+  timesText,
+  timeText,
+  type Moment,
+  type TimeMark,
+} from '#etcd/moment.ts'
 import { notAskedText, reachFrom, type Span } from '#features/journal/api.ts'
 import type { Session } from '#session/session.ts'
 import { markOfBackup } from './backups/choose-backup.ts'
@@ -18,14 +27,8 @@ export async function markAt(
   era: Era,
   moment: Extract<Moment, { kind: 'time' }>,
 ): Promise<(TimeMark & { gap: string | undefined }) | undefined> {
-  const { timeMs, againMs } = moment
-  if (againMs !== undefined)
-    session.emit({
-      type: 'warning',
-      code: 'time-ambiguous',
-      message: `the clocks showed this time twice, at the end of summer time; the first is used: ${timeText(timeMs)}`,
-      next: [`for the second, write '${timeText(againMs)}'`],
-    })
+  const { timeMs } = moment
+  for (const warning of ambiguityWarnings(moment)) session.emit(warning)
   const marks = await marksOf(era, moment)
   const mark = markBefore(marks, timeMs)
   if (mark === undefined) return undefined

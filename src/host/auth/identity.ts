@@ -3,9 +3,9 @@ import { readFile } from 'node:fs/promises'
 import type { ParsedKey } from 'ssh2'
 import ssh2 from 'ssh2'
 
+import { expandHome } from '#base/home.ts'
 import { withoutUtf16 } from '#base/text-file.ts'
 import type { RevealSecret, SshTarget } from '#inventory/model.ts'
-import { expandHome } from '../home.ts'
 import { keyType } from '../known-hosts/entries.ts'
 import type { AgentKey } from './agent.ts'
 

@@ -1,7 +1,7 @@
 import type { ParsedKey } from 'ssh2'
 
+import { expandHome } from '#base/home.ts'
 import type { RevealSecret, SshTarget } from '#inventory/model.ts'
-import { expandHome } from '../home.ts'
 import { agentKeys, type AgentKey } from './agent.ts'
 import { byOpenSsh, readIdentities, type Identity } from './identity.ts'
 

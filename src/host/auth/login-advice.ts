@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 
+import { expandHome } from '#base/home.ts'
 import type { SshTarget } from '#inventory/model.ts'
-import { expandHome } from '../home.ts'
 import { byOpenSsh, type Identity } from './identity.ts'
 
 export interface LoginFacts {

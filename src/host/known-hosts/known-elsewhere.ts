@@ -1,4 +1,4 @@
-import { expandHome } from '../home.ts'
+import { expandHome } from '#base/home.ts'
 import { lookUp, remember, type Place } from './host-key.ts'
 
 /** The known_hosts lines of a host's other addresses. `ssh` itself only looks up the address that it connects to. */

@@ -1,6 +1,6 @@
 import { accessSync, constants, existsSync } from 'node:fs'
 
-import { expandHome } from '../home.ts'
+import { expandHome } from '#base/home.ts'
 import { lookUp, type Place } from './host-key.ts'
 
 /** Returns the known_hosts file and the host's name for it, if the file lacks the host's key and cannot be written. */

@@ -1,5 +1,5 @@
+import { expandHome } from '#base/home.ts'
 import type { SshTarget } from '#inventory/model.ts'
-import { expandHome } from '../home.ts'
 
 /** A line of OpenSSH's configuration, also for `-o`. */
 function option(keyword: string, ...values: readonly string[]): string {

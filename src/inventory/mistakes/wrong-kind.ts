@@ -9,6 +9,9 @@ export function wrongKind(kinds: readonly string[], path: Path, found: { value: 
   const expected = `${[...new Set(kinds)].join(' or ')}${example === undefined ? '' : `, for example ${example}`}`
   if (!present) return `is missing: ${expected}`
   if (value === undefined) return 'is undefined: is an environment variable not set? To use the default, remove the key'
+  // Quotes around the number would not be enough.
+  if (typeof value === 'number' && /^'(\d+[smhd])+'$/.test(example ?? ''))
+    return `is ${kindOf(value)}; write a duration with its unit, for example ${example}`
   return `is ${kindOf(value)}; ${onlyOne(path, value) ?? `write ${expected}`}`
 }
 

@@ -4,7 +4,7 @@ import type { Partly } from '../partly.ts'
 
 type Path = (string | number)[]
 
-/** Warns of timeouts below a second that have no unit. Other tools count them in seconds. */
+/** Warns of implausible timeouts that have no unit. Other tools count them in seconds. */
 export function timeoutWarnings({ ssh, nodes = {}, tls }: Partly<Inventory>): string[] {
   return [
     ...inSeconds(['ssh', 'timeouts'], ssh?.timeouts),
@@ -24,8 +24,13 @@ export function timeoutWarnings({ ssh, nodes = {}, tls }: Partly<Inventory>): st
 
 function inSeconds(path: Path, timeouts: Record<string, unknown> = {}): string[] {
   return Object.entries(timeouts).flatMap(([key, value]) =>
-    typeof value === 'number' && value < 1000
+    typeof value === 'number' && looksLikeSeconds(key, value)
       ? [`${pathText([...path, key])}: ${value} means ${value} ms: add a unit, as in '${value}s'`]
       : [],
   )
+}
+
+function looksLikeSeconds(key: string, count: number): boolean {
+  const isWholeHours = count % 3600 === 0 && count % 1000 !== 0
+  return isWholeHours || count < (key === 'command' || key === 'start' ? 10_000 : 1000)
 }

@@ -1,7 +1,12 @@
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { homedir, tmpdir } from 'node:os'
+import { join } from 'node:path'
+
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 
 import { ownVersion } from '#base/own-version.ts'
 import { main } from '#cli/main.ts'
+import { withNode } from '../inventory/samples.ts'
 
 /** Each command ends at its first step, which reports the parsed options. */
 const started = vi.hoisted(() => vi.fn<(...args: unknown[]) => number>(() => 0))
@@ -9,6 +14,7 @@ vi.mock('#features/clients/endpoints/command.ts', () => ({ endpoints: started })
 vi.mock('#features/cluster/init/command.ts', () => ({ init: started }))
 vi.mock('#features/certificates/certs/issue.ts', () => ({ certsIssue: started }))
 vi.mock('#features/exec/logs/command.ts', () => ({ logs: started }))
+vi.mock('#features/keys/diff.ts', () => ({ keysDiff: started }))
 vi.mock('#features/exec/command.ts', () => ({ exec: started }))
 
 const printed = { stdout: '', stderr: '' }
@@ -33,11 +39,20 @@ test.each([
   ['up -V', 'etcd-deploy --version\n'],
   ['up -Version', 'unknown option'],
   ['member --version', 'unknown option'],
-  ['exec etcd --version', 'unknown option'],
+  ['exec etcd --version', 'put -- before that command'],
+  ['exec ls -l', 'put -- before that command'],
   ['exec df -h', 'put -- before that command'],
   ['exec grep -v root /etc/passwd', 'put -- before that command'],
   ['exec --on node1 node2 -- uptime', 'values of --on with commas'],
-  ['restart -h node1', 'use --on'],
+  ['stop node1', 'if it is a node, write --on node1\n'],
+  ['restart node1 node2 -y', 'write --on node1,node2\n'],
+  ['keys restore --at 2026-03-01 14:02', "write --at '2026-03-01 14:02'\n"],
+  ['keys restore --at=2026-03-01 14:02 -03:00 /app/', "write --at '2026-03-01 14:02 -03:00'\n"],
+  ['keys diff --at 00:30 UTC', "write --at '00:30 UTC'\n"],
+  ['keys diff --at 10m ago', "write --at '10m ago'\n"],
+  ['keys log --since 2 hours ago /app/', "write --since '2 hours ago'\n"],
+  ['snapshot restore --replace --at yesterday 23:50', "write --at 'yesterday 23:50'\n"],
+  ['diagnose --since 6h --until Mar 1 14:02', "write --until 'Mar 1 14:02'\n"],
   ['certs issue app --out --yes', "'--out <dir>' argument missing"],
   ['certs issue app --san a b', 'values of --san with commas'],
   ['up prod.ts --dry-run --allow-downtime --on node1', 'did you mean: etcd-deploy plan prod.ts --on node1\n'],
@@ -59,6 +74,14 @@ test.each<[string, object]>([
   ['init --nodes a b c=10.0.0.3 --no-try', { nodes: 'a,b,c=10.0.0.3', try: false }],
   ['init --nodes a, b dr.ts', { nodes: 'a,b', inventory: 'dr.ts' }],
   ['logs --on=node1 node2 --since -1h', { on: 'node1,node2', since: '-1h' }],
+  ['logs --since 10m prod.ts', { since: '10m', inventory: 'prod.ts' }],
+  ['keys diff --at 14:02 app/config', { at: '14:02' }],
+  ['keys diff UTC --at 14:02', { at: '14:02' }],
+  ['keys diff --at 14:02 -- UTC', { at: '14:02' }],
+  ['certs issue app --out=~/x -i ~/a.ts', { out: `${homedir()}/x`, inventory: `${homedir()}/a.ts` }],
+  ['keys diff ~/ --from ~/a.db', { from: `${homedir()}/a.db` }],
+  ['certs issue app --out ./~/x --cn ~/x', { out: './~/x', cn: '~/x' }],
+  ['init --ssh-key ~/key', { sshKey: '~/key' }],
   ['exec --on node1 uptime', { on: 'node1' }],
   ['-v exec -- grep -v -h --version', { verbose: true }],
 ])('%s works', async (line, options) => {
@@ -70,6 +93,38 @@ test.each<[string, object]>([
 test('a switch after the command of exec gets a warning', async () => {
   expect(await main(['exec', 'dnf', 'upgrade', '-y'])).toBe(0)
   expect(printed.stderr).toContain('-y counts for etcd-deploy')
+})
+
+test.each<[string, object, string]>([
+  ['certs issue app --out=', { out: '' }, '--out is empty'],
+  ['endpoints --dir ~/c', { dir: `${homedir()}/c` }, 'another machine'],
+  ['certs issue app --cn a --no-cn', { cn: false }, 'only --no-cn counts'],
+  ['certs issue app --no-cn --cn=a', { cn: 'a' }, 'only --cn counts'],
+])('%s works, with a warning', async (line, options, warning) => {
+  expect(await main(line.split(' '))).toBe(0)
+  expect(started.mock.calls[0]).toContainEqual(expect.objectContaining(options))
+  expect(printed.stderr).toContain(warning)
+})
+
+test.each(['up -h inventory.ts', 'restart -h node1'])('%s prints help, and a warning', async (line) => {
+  expect(await main(line.split(' '))).toBe(0)
+  expect(printed).toEqual({ stdout: expect.stringContaining('Usage:'), stderr: expect.stringContaining('use --on') })
+})
+
+test.each([
+  ['--on node1 node2 uptime', 2, /--on node1,node2 -- uptime\n.*: -- node2 uptime\n/],
+  ['--rolling --on node1, node2 uptime', 2, /--on node1,node2 -- uptime\n/],
+  ['node1 node2 -- df -h', 2, /--on node1,node2 -- df -h\n/],
+  ['--on node1 -- node2 uptime', 0, /^$/],
+  ['--on node1 ping node2', 0, /^$/],
+])('exec %s exits with %i', async (line, code, message) => {
+  const folder = mkdtempSync(join(tmpdir(), 'exec-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const file = join(folder, 'inventory.json')
+  writeFileSync(file, JSON.stringify(withNode({ address: '10.0.0.2' })))
+  expect(await main(['exec', '-i', file, ...line.split(' ')])).toBe(code)
+  expect(printed.stderr).toMatch(message)
+  expect(started).toHaveBeenCalledTimes(code === 0 ? 1 : 0)
 })
 
 test.each(['version', '--version', '-V'])('%s prints the version', async (word) => {

@@ -1,5 +1,10 @@
-import { expect, test } from 'vitest'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 
+import { expect, onTestFinished, test } from 'vitest'
+
+import { loadInventory } from '#inventory/load.ts'
 import { minimal, refusals, resolved, withNode } from './samples.ts'
 
 test('all keys take the same durations', () => {
@@ -47,7 +52,7 @@ test.each<Record<string, unknown>>([
 })
 
 test('a timeout that looks like seconds gets a warning, wherever it is set', () => {
-  const timeouts = { connect: 30, command: '30ms', start: 1000 }
+  const timeouts = { connect: 30, command: '30ms', start: 10_000 }
   const deliver = { to: ['node1', { host: '10.0.1.1', timeouts }], directory: '/etc/app' }
   const tls = { clients: { app: { cn: 'app', deliver } }, signer: { ca: 'ca.crt', signWith: ['sign'], timeout: 60 } }
   const { warnings } = resolved(withNode({ address: '10.0.0.2', ssh: { timeouts } }, { ssh: { timeouts }, tls }))
@@ -56,5 +61,40 @@ test('a timeout that looks like seconds gets a warning, wherever it is set', () 
     expect.stringMatching(/^nodes.node2.ssh.timeouts.connect: /),
     expect.stringMatching(/^tls.signer.timeout: /),
     expect.stringMatching(/^tls.clients.app.deliver.to\[1].timeouts.connect: /),
+  ])
+})
+
+test.each([
+  [{ command: 3600, start: 1800 }, 2],
+  [{ command: 86_400 }, 1],
+  [{ connect: 1500, command: 3_600_000, start: 90_000 }, 0],
+])('the timeouts %j get %i warnings', (timeouts, count) => {
+  expect(resolved(minimal({ ssh: { timeouts } })).warnings).toHaveLength(count)
+})
+
+test.each(['every', 'test', 'journal'])('the error for a number in backup.%s asks for a unit', (key) => {
+  expect(refusals(minimal({ backup: { every: '1h', [key]: 3600 } }))).toEqual([
+    expect.stringMatching(/write a duration with its unit, for example '\d+[mhd]'/),
+  ])
+})
+
+test.each([
+  ['8<<30', ['8<<30 overflows to 0']],
+  ['5 * 1024 << 20', ['5 * 1024 << 20 overflows to 1073741824']],
+  ['1 << 30', []],
+  ['0 /* 8<<30 */', []],
+  ["'8GiB' // 8<<30", []],
+])('a quota of %s gets the warnings %j', async (quota, warnings) => {
+  const folder = mkdtempSync(join(tmpdir(), 'units-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const file = join(folder, 'inventory.mjs')
+  const settings = `{ 'quota-backend-bytes': ${quota}\n}`
+  writeFileSync(file, `export default { ...${JSON.stringify(minimal())}, settings: ${settings} }`)
+  expect((await loadInventory(file)).warnings).toEqual(warnings.map((each) => expect.stringContaining(each)))
+})
+
+test('the error for a quota that overflows to a negative number names the cause', () => {
+  expect(refusals(minimal({ settings: { 'quota-backend-bytes': 2 << 30 } }))).toEqual([
+    expect.stringContaining('<< overflows'),
   ])
 })

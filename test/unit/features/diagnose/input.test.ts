@@ -50,14 +50,20 @@ test('--out replaces only a recording', async () => {
 
 test('the period is the hour before its end, unless --since names its start', () => {
   const hour = 3_600_000
-  expect(periodOf({}, 10 * hour)).toEqual({ sinceMs: 9 * hour })
-  expect(periodOf({ since: '1h30m' }, 10 * hour)).toEqual({ sinceMs: 8.5 * hour })
-  expect(periodOf({ until: '03:00 UTC' }, 10 * hour)).toEqual({ sinceMs: 2 * hour, untilMs: 3 * hour })
-  expect(periodOf({ since: 'yesterday UTC' }, 58 * hour)).toEqual({ sinceMs: 24 * hour })
-  expect(periodOf({ since: 'Jan 1 03:00:00 UTC', until: '-1h' }, 34 * hour)).toEqual({
+  expect(periodOf({}, 10 * hour)).toMatchObject({ sinceMs: 9 * hour, untilMs: undefined })
+  expect(periodOf({ since: '1h30m' }, 10 * hour)).toMatchObject({ sinceMs: 8.5 * hour, untilMs: undefined })
+  expect(periodOf({ until: '03:00 UTC' }, 10 * hour)).toMatchObject({ sinceMs: 2 * hour, untilMs: 3 * hour })
+  expect(periodOf({ since: 'yesterday UTC' }, 58 * hour)).toMatchObject({ sinceMs: 24 * hour, untilMs: undefined })
+  expect(periodOf({ since: 'Jan 1 03:00:00 UTC', until: '-1h' }, 34 * hour)).toMatchObject({
     sinceMs: 3 * hour,
     untilMs: 33 * hour,
   })
   for (const options of [{ since: '1h', until: '2h' }, { since: 'soon' }])
     expect(() => periodOf(options, 10 * hour)).toThrow(expect.objectContaining({ exitCode: 2 }))
+})
+
+test('a time that the clocks showed twice gets a warning', () => {
+  const { sinceMs, warnings } = periodOf({ since: '2026-10-25 02:30 Europe/Berlin' }, Date.parse('2026-11-01'))
+  expect(sinceMs).toBe(Date.parse('2026-10-25T00:30Z'))
+  expect(warnings).toMatchObject([{ code: 'time-ambiguous' }])
 })
