@@ -35,6 +35,16 @@ export function openDialog(options: ChangeOptions, manner: Manner = {}): Dialog 
   return { ask, reveal: secretReader(ask), signal, interrupt, stopListening }
 }
 
+/** Opens a dialog for the time of `work`, also if that fails. */
+export async function withDialog<T>(options: ChangeOptions, work: (dialog: Dialog) => Promise<T>): Promise<T> {
+  const dialog = openDialog(options)
+  try {
+    return await work(dialog)
+  } finally {
+    dialog.stopListening()
+  }
+}
+
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 /** Returns the flags that answer questions in advance. */

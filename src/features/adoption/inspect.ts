@@ -6,7 +6,7 @@ import { offeredState, stateAdvice } from '#editing/offer-state.ts'
 import type { RunEvent } from '#engine/events.ts'
 import { nameProblem } from '#inventory/names.ts'
 import { examineInventory, refusal } from '#inventory/resolve.ts'
-import { openDialog } from '#session/dialog.ts'
+import { withDialog } from '#session/dialog.ts'
 import { toExitCode } from '#session/print-error.ts'
 import { jsonText } from '#ui/json.ts'
 import { remarkLine } from '#ui/text.ts'
@@ -36,62 +36,65 @@ export interface InspectOptions extends Pick<
 
 /** Reads a running cluster and writes its inventory. Changes nothing on the hosts. */
 export function inspect(addresses: readonly string[], options: InspectOptions): Promise<ExitCode> {
-  return toExitCode(options, async () => {
-    const file = await newInventoryPath(options.out)
-    suggestFor(options.out)
-    const { ask, reveal, signal, stopListening } = openDialog(options)
-    const print = (line: string): void => void process.stderr.write(`${/^ */.exec(line)?.[0]}${remarkLine(line)}\n`)
-    const ssh = await sshOf(addresses, options, file)
-    const binaries = await binariesOf(options.binaries, file)
-    const auth = await rootOf(options.rootPassword, file, reveal)
-    // `adopt` asks no questions here, so shared state is only suggested in the report.
-    const shared = await offeredState(options, undefined, print)
-    const survey = await surveyCluster(addresses, {
-      command: 'adopt',
-      options,
-      emit: (event: RunEvent) => {
-        if (event.type === 'warning') print(`! ${event.host === undefined ? '' : `${event.host}: `}${event.message}`)
-        else if (event.type === 'command' && options.verbose === true)
-          print(`${event.host}: ${event.what}, ${event.durationMs} ms`)
-      },
-      ask,
-      reveal,
-      signal,
-      file,
-      ssh,
-      binaries,
-      auth,
-      places: placesOf(options.nodes),
-      port: options.port,
-    })
-    refuseWrongPassword(survey)
-    const plain = inventoryOf(survey, { cluster: options.cluster ?? nameFor(survey), ssh })
-    const found = withBinaries(withAuth(plain, survey, auth), binaries)
-    const { raw, examined } = validInventory({ ...found, ...shared }, file)
-    if (examined.kind === 'wrong') throw refusal(file, examined.problems, () => undefined)
-    await createInventory(
-      file,
-      inventoryText(raw, `Written by etcd-deploy adopt from the running cluster ${survey.clusterId}.`),
-      examined.cluster,
-    )
-    stopListening()
-    const needs = needsOf(survey, new Date())
-    const { differences, obstacles } = compareSurvey(examined.cluster, survey)
-    const json = { ...adoptJson(survey, [...obstaclesTo(survey, new Date()), ...obstacles], file, differences), needs }
-    const notes = hostNotes(new Map(survey.members.flatMap(({ entry, etcd }) => (etcd ? [[entry.name, etcd]] : []))))
-    if (options.json === true) process.stdout.write(`${jsonText(json)}\n`)
-    else
-      for (const line of [
-        ...reportLines(survey, json),
-        ...authNotes(survey, auth),
-        ...needLines(needs),
-        ...notes,
-        stateAdvice(shared),
-        ...nextLines(options, json.obstacles.length),
-      ])
-        print(line)
-    return exitCode.done
-  })
+  return toExitCode(options, () =>
+    withDialog(options, async ({ ask, reveal, signal }) => {
+      const file = await newInventoryPath(options.out)
+      suggestFor(options.out)
+      const print = (line: string): void => void process.stderr.write(`${/^ */.exec(line)?.[0]}${remarkLine(line)}\n`)
+      const ssh = await sshOf(addresses, options, file)
+      const binaries = await binariesOf(options.binaries, file)
+      const auth = await rootOf(options.rootPassword, file, reveal)
+      // `adopt` asks no questions here, so shared state is only suggested in the report.
+      const shared = await offeredState(options, undefined, print)
+      const survey = await surveyCluster(addresses, {
+        command: 'adopt',
+        options,
+        emit: (event: RunEvent) => {
+          if (event.type === 'warning') print(`! ${event.host === undefined ? '' : `${event.host}: `}${event.message}`)
+          else if (event.type === 'command' && options.verbose === true)
+            print(`${event.host}: ${event.what}, ${event.durationMs} ms`)
+        },
+        ask,
+        reveal,
+        signal,
+        file,
+        ssh,
+        binaries,
+        auth,
+        places: placesOf(options.nodes),
+        port: options.port,
+      })
+      refuseWrongPassword(survey)
+      const plain = inventoryOf(survey, { cluster: options.cluster ?? nameFor(survey), ssh })
+      const found = withBinaries(withAuth(plain, survey, auth), binaries)
+      const { raw, examined } = validInventory({ ...found, ...shared }, file)
+      if (examined.kind === 'wrong') throw refusal(file, examined.problems, () => undefined)
+      await createInventory(
+        file,
+        inventoryText(raw, `Written by etcd-deploy adopt from the running cluster ${survey.clusterId}.`),
+        examined.cluster,
+      )
+      const needs = needsOf(survey, new Date())
+      const { differences, obstacles } = compareSurvey(examined.cluster, survey)
+      const json = {
+        ...adoptJson(survey, [...obstaclesTo(survey, new Date()), ...obstacles], file, differences),
+        needs,
+      }
+      const notes = hostNotes(new Map(survey.members.flatMap(({ entry, etcd }) => (etcd ? [[entry.name, etcd]] : []))))
+      if (options.json === true) process.stdout.write(`${jsonText(json)}\n`)
+      else
+        for (const line of [
+          ...reportLines(survey, json),
+          ...authNotes(survey, auth),
+          ...needLines(needs),
+          ...notes,
+          stateAdvice(shared),
+          ...nextLines(options, json.obstacles.length),
+        ])
+          print(line)
+      return exitCode.done
+    }),
+  )
 }
 
 function nextLines({ out }: InspectOptions, obstacles: number): string[] {

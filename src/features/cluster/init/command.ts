@@ -9,7 +9,7 @@ import type { Cluster } from '#inventory/model.ts'
 import { examineInventory, refusal } from '#inventory/resolve.ts'
 import { sourceText } from '#inventory/source/print.ts'
 import { releaseProblems } from '#preflight/releases/problems.ts'
-import { openDialog } from '#session/dialog.ts'
+import { withDialog } from '#session/dialog.ts'
 import { toExitCode } from '#session/print-error.ts'
 import { wordFailure } from '#session/print-error.ts'
 import { remarkLine } from '#ui/text.ts'
@@ -19,40 +19,40 @@ import { tryHosts, type TriedHost, type Trying } from './try-hosts.ts'
 
 /** Creates an inventory from flags and answers, after testing its hosts and reading it back. */
 export function init(options: InitOptions, version: string): Promise<ExitCode> {
-  return toExitCode(options, async () => {
-    const file = await newInventoryPath(options.inventory)
-    suggestFor(options.inventory)
-    const { ask, reveal, signal, stopListening } = openDialog(options)
-    const print = (line: string): void => void process.stderr.write(`${remarkLine(line)}\n`)
-    const isAttended = process.stdin.isTTY && process.stderr.isTTY
-    const examined = (raw: Raw) => examineInventory(raw, { file, connects: options.try !== false })
-    const answered = await answersOf(options, {
-      file,
-      ask: isAttended ? ask : undefined,
-      problemsOf: (some) => {
-        const found = examined(some)
-        return found.kind === 'wrong' ? found.problems : []
-      },
-      print,
-    })
-    const shared = await offeredState(options, isAttended ? ask : undefined, print)
-    const raw = { ...answered, settings: initialSettings(String(answered['version']).trim()), backup, ...shared }
-    const found = examined(raw)
-    if (found.kind === 'wrong') throw refusal(file, found.problems, () => undefined)
-    const { cluster } = found
-    for (const warning of cluster.warnings) print(`! ${warning}`)
-    for (const { error } of releaseProblems(cluster.version)) [`! ${error.message}`, ...error.next].forEach(print)
-    const trying = { options, ask, reveal, signal, print }
-    const hosts = options.try === false ? undefined : await testHosts(cluster, trying, isAttended)
-    await createInventory(file, inventoryText(raw), cluster)
-    const home = ownInstallation()
-    const folder = dirname(file)
-    const help = home === undefined ? await addOwnDependency(folder, version) : await addTypesOf(home, folder)
-    stopListening()
-    if (options.json === true) process.stdout.write(`${JSON.stringify(initJson(cluster, hosts, help))}\n`)
-    else for (const line of outcome(file, help).toSpliced(-1, 0, stateAdvice(shared))) print(line)
-    return exitCode.done
-  })
+  return toExitCode(options, () =>
+    withDialog(options, async ({ ask, reveal, signal }) => {
+      const file = await newInventoryPath(options.inventory)
+      suggestFor(options.inventory)
+      const print = (line: string): void => void process.stderr.write(`${remarkLine(line)}\n`)
+      const isAttended = process.stdin.isTTY && process.stderr.isTTY
+      const examined = (raw: Raw) => examineInventory(raw, { file, connects: options.try !== false })
+      const answered = await answersOf(options, {
+        file,
+        ask: isAttended ? ask : undefined,
+        problemsOf: (some) => {
+          const found = examined(some)
+          return found.kind === 'wrong' ? found.problems : []
+        },
+        print,
+      })
+      const shared = await offeredState(options, isAttended ? ask : undefined, print)
+      const raw = { ...answered, settings: initialSettings(String(answered['version']).trim()), backup, ...shared }
+      const found = examined(raw)
+      if (found.kind === 'wrong') throw refusal(file, found.problems, () => undefined)
+      const { cluster } = found
+      for (const warning of cluster.warnings) print(`! ${warning}`)
+      for (const { error } of releaseProblems(cluster.version)) [`! ${error.message}`, ...error.next].forEach(print)
+      const trying = { options, ask, reveal, signal, print }
+      const hosts = options.try === false ? undefined : await testHosts(cluster, trying, isAttended)
+      await createInventory(file, inventoryText(raw), cluster)
+      const home = ownInstallation()
+      const folder = dirname(file)
+      const help = home === undefined ? await addOwnDependency(folder, version) : await addTypesOf(home, folder)
+      if (options.json === true) process.stdout.write(`${JSON.stringify(initJson(cluster, hosts, help))}\n`)
+      else for (const line of outcome(file, help).toSpliced(-1, 0, stateAdvice(shared))) print(line)
+      return exitCode.done
+    }),
+  )
 }
 
 /** Written out, so that users see that the hosts save backups, and can change it. */
