@@ -4,7 +4,7 @@ import { chmod, mkdtemp, writeFile } from 'node:fs/promises'
 import { homedir, hostname, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 
-import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 
 import { applySshConfig } from '#host/ssh-config/apply.ts'
 import type { SshTarget } from '#inventory/model.ts'
@@ -17,6 +17,9 @@ const machines = ['/etc/ssh/ssh_known_hosts', '/etc/ssh/ssh_known_hosts2']
 
 let folder: string
 let config: string
+// ssh takes the home directory from the account, whatever HOME says.
+beforeEach(() => void vi.stubEnv('HOME', userInfo().homedir))
+
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'ssh-config-'))
   config = join(folder, 'config')
