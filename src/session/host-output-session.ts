@@ -56,7 +56,7 @@ export function withHostOutput(
     }
     process.stdout.on('error', onError)
     try {
-      const code = await withHosts(about, options, dialog, work)
+      const code = await connectAndRun(about, options, dialog, work)
       if (signal.aborted) return isRead ? exitCode.interrupted : brokenPipe
       return code
     } catch (error) {
@@ -69,7 +69,7 @@ export function withHostOutput(
   return toExitCode(options, () => withDialog(options, run))
 }
 
-async function withHosts(
+async function connectAndRun(
   { command, adapt = (cluster) => cluster }: HostOutput,
   options: HostOutputOptions,
   dialog: Dialog,

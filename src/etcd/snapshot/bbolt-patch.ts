@@ -51,7 +51,7 @@ export function replaceBuckets(
 }
 
 /** Calls `patch` with the database as `earlier` leaves it, and returns both patches as one. */
-export function patchAfter(
+export function combinePatches(
   earlier: DatabasePatch | undefined,
   { read, sizeBytes }: { read: ReadBytes; sizeBytes: number },
   patch: (read: ReadBytes, sizeBytes: number) => DatabasePatch | undefined,

@@ -104,13 +104,13 @@ export function leaseTtls(descriptor: number): Map<bigint, number> {
 export function leasedKeys(descriptor: number): Map<bigint, string> {
   const keys = new Map<bigint, string>()
   bucketReader(descriptor).each('key', (_, value) => {
-    const { key, lease } = keyValueOf(messageIn(value))
+    const { key, lease } = keyValueOf(parseMessage(value))
     if (lease !== 0n) keys.set(lease, key.toString('latin1'))
   })
   return keys
 }
 
-export function messageIn(stored: Buffer): Message {
+export function parseMessage(stored: Buffer): Message {
   try {
     return new Message(stored)
   } catch (error) {
@@ -171,7 +171,7 @@ function withLeases(stored: ReadonlyMap<string, Buffer>, ttls: Continuation['ttl
 }
 
 function ttlsIn(leases: ReadonlyMap<string, Buffer>): Map<bigint, number> {
-  return new Map([...leases.values()].map(messageIn).map((lease) => [lease.bigint(1), lease.number(2)]))
+  return new Map([...leases.values()].map(parseMessage).map((lease) => [lease.bigint(1), lease.number(2)]))
 }
 
 function inOrder(records: ReadonlyMap<string, Buffer>, add: OnRecord): void {

@@ -6,7 +6,7 @@ import { readMeta } from './bbolt-meta.ts'
 import { replaceBuckets, type DatabasePatch } from './bbolt-patch.ts'
 import { Database, type Bucket } from './bbolt.ts'
 import { revisionKey, whole } from './changes.ts'
-import { messageIn } from './continued.ts'
+import { parseMessage } from './continued.ts'
 import { bucketsOf, compactedRevision, mainRevision } from './snapshot-contents.ts'
 
 /**
@@ -88,7 +88,7 @@ function leasesIn(read: ReadBytes, sizeBytes: number): { id: bigint; ttlS: numbe
     database.each(bucket, ({ key, sizeBytes: size, value }) => {
       if (size > 100) throw new BrokenDatabase('one of its leases is damaged')
       const stored = whole(size, value)
-      const lease = messageIn(stored)
+      const lease = parseMessage(stored)
       leases.push({ id: lease.bigint(1), ttlS: lease.number(2), record: [key, stored] })
     })
   return leases
@@ -99,7 +99,7 @@ function eachRecord(read: ReadBytes, sizeBytes: number, from: number, take: (rec
   if (bucket === undefined) return
   database.each(
     bucket,
-    ({ sizeBytes: size, value }) => void (size > 0 && take(keyValueOf(messageIn(whole(size, value))))),
+    ({ sizeBytes: size, value }) => void (size > 0 && take(keyValueOf(parseMessage(whole(size, value))))),
     revisionKey(Math.max(from, 0)),
   )
 }

@@ -12,7 +12,7 @@ import type { Session } from '#session/session.ts'
 import { changeArguments } from './change-line.ts'
 
 /** The members that serve clients at their old endpoints too, until `--continue`. */
-export function keptIn({ args }: Pick<OperationRecord, 'args'>): NodeName[] {
+export function membersKeepingOld({ args }: Pick<OperationRecord, 'args'>): NodeName[] {
   const { keepsOld } = args
   return Array.isArray(keepsOld) ? keepsOld.map(String) : []
 }

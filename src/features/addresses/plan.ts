@@ -18,7 +18,7 @@ import { contextOf, type Session } from '#session/session.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
 import type { AddressArguments } from './arguments.ts'
 import { checkMoves } from './check-moves.ts'
-import { ableToKeep, closingOld, keptIn, reportBoth } from './clients.ts'
+import { ableToKeep, closingOld, membersKeepingOld, reportBoth } from './clients.ts'
 import { editMoves, refuseInvalidAddresses } from './edit-inventory.ts'
 import { checkKnownHosts } from './known-hosts-after-move.ts'
 import { refuseEarlyFor, refuseUnissuable } from './preflight.ts'
@@ -122,7 +122,7 @@ function commonPlan(session: Session, run: Run, record: OperationRecord): Plan {
           message: `give each client these endpoints; ${needsText(now.cluster, 'endpoints')}`,
         })
       if (pausedAt === undefined) return noteCopies(session, moves)
-      await reportBoth(now, moves, keptIn(record))
+      await reportBoth(now, moves, membersKeepingOld(record))
       await recordPause(intent, pausedAt.stage, contextOf(now))
     },
   }
@@ -134,7 +134,8 @@ function commonPlan(session: Session, run: Run, record: OperationRecord): Plan {
  */
 function withKept({ options, moves, observed }: Run, record: OperationRecord): OperationRecord {
   const passes = options.continue === true && record.told.length > 0
-  const keepsOld = !passes && (options.keepOld === true || keptIn(record).length > 0) ? ableToKeep(moves, observed) : []
+  const keepsOld =
+    !passes && (options.keepOld === true || membersKeepingOld(record).length > 0) ? ableToKeep(moves, observed) : []
   const { keepsOld: _, ...args } = record.args
   if (keepsOld.length === 0) return { ...record, args }
   return { ...record, args: { ...args, keepsOld }, finish: suggest`change-ip --continue` }
@@ -154,7 +155,7 @@ async function checkNew(session: Session, { members, moves, observed }: Run, rec
 
 async function checkClients(run: Run, record: OperationRecord, offersPause: boolean): Promise<void> {
   const session = moved(run)
-  const kept = keptIn(record)
+  const kept = membersKeepingOld(record)
   if (run.options.keepOld === true && kept.length === 0)
     session.emit({ type: 'warning', message: '--keep-old has no effect: no host has an old address of clients' })
   const closing = run.moves.filter(({ node }) => !kept.includes(node))

@@ -16,7 +16,7 @@ import {
   type RecordedOperation,
 } from '#session/operation/recorded.ts'
 import { changeBackLine } from './change-line.ts'
-import { keptIn } from './clients.ts'
+import { membersKeepingOld } from './clients.ts'
 import { recoveryProbe } from './probe.ts'
 import { changingAddresses } from './stages.ts'
 import { updatePeerUrls } from './update-peer-urls.ts'
@@ -26,7 +26,7 @@ export const recordedAddressChange = {
   stages: async ({ args }) => {
     const { changeIp, keepOldEndpoints, recoverAddresses } = await import('../../../playbooks/change-ip.ts')
     const { copy } = args
-    const kept = keptIn({ args })
+    const kept = membersKeepingOld({ args })
     const running = changingAddresses(movesRecorded({ args }), kept)
     if (kept.length > 0) return { stages: keepOldEndpoints.stages, running }
     if (typeof copy !== 'string') return { stages: changeIp.stages, running }

@@ -21,7 +21,7 @@ import { obstaclesTo } from './obstacles/obstacles.ts'
 import { gapsOf, ownInventory, ownJson, ownLines } from './own/inventory.ts'
 import { surveyOwn, type OwnSurvey } from './own/survey.ts'
 import { adoptJson, reportLines, type AdoptJson } from './report.ts'
-import { withHosts } from './survey/reach-hosts.ts'
+import { withReachedHosts } from './survey/reach-hosts.ts'
 import { surveyCluster, type Survey, type Surveying } from './survey/survey.ts'
 
 export interface InspectOptions extends Pick<
@@ -48,7 +48,7 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
       const binaries = await binariesOf(options.binaries, file)
       const auth = await rootOf(options.rootPassword, file, reveal)
       // `adopt` asks no questions here, so shared state is only suggested in the report.
-      const shared = await offeredState(options, undefined, print)
+      const stateSection = await offeredState(options, undefined, print)
       const about: Surveying = {
         command: 'adopt',
         options,
@@ -67,13 +67,15 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
         places: placesOf(options.nodes),
         port: options.port,
       }
-      const { json, lines } = await withHosts(addresses, about, async (hosts) => {
+      const { json, lines } = await withReachedHosts(addresses, about, async (hosts) => {
         const own = await surveyOwn(hosts, addresses, about, options.cluster)
-        if (own !== undefined) return writeOwn(own, about, shared)
-        return writeFound(await surveyCluster(hosts, addresses, about), about, shared, options.cluster)
+        if (own !== undefined) return writeOwn(own, about, stateSection)
+        return writeFound(await surveyCluster(hosts, addresses, about), about, stateSection, options.cluster)
       })
       if (options.json === true) process.stdout.write(`${jsonText(json)}\n`)
-      else for (const line of [...lines, stateAdvice(shared), ...nextLines(options, json.obstacles.length)]) print(line)
+      else
+        for (const line of [...lines, stateAdvice(stateSection), ...nextLines(options, json.obstacles.length)])
+          print(line)
       return exitCode.done
     }),
   )
@@ -88,13 +90,13 @@ interface Written {
 async function writeFound(
   survey: Survey,
   { file, ssh, auth, binaries }: Surveying,
-  shared: Raw,
+  stateSection: Raw,
   name: string | undefined,
 ): Promise<Written> {
   refuseWrongPassword(survey)
   const plain = inventoryOf(survey, { cluster: name ?? nameFor(survey), ssh })
   const found = withBinaries(withAuth(plain, survey, auth), binaries)
-  const { raw, cluster } = usableInventory({ ...found, ...shared }, file)
+  const { raw, cluster } = usableInventory({ ...found, ...stateSection }, file)
   const how = `Written by etcd-deploy adopt from the running cluster ${survey.clusterId}.`
   await createInventory(file, inventoryText(raw, how), cluster)
   const needs = needsOf(survey, new Date())
@@ -104,9 +106,13 @@ async function writeFound(
   return { json, lines: [...reportLines(survey, json), ...authNotes(survey, auth), ...needLines(needs), ...notes] }
 }
 
-async function writeOwn(survey: OwnSurvey, { file, ssh, auth, binaries }: Surveying, shared: Raw): Promise<Written> {
+async function writeOwn(
+  survey: OwnSurvey,
+  { file, ssh, auth, binaries }: Surveying,
+  stateSection: Raw,
+): Promise<Written> {
   const { raw, cluster } = usableInventory(
-    { ...withBinaries(ownInventory(survey, ssh, auth), binaries), ...shared },
+    { ...withBinaries(ownInventory(survey, ssh, auth), binaries), ...stateSection },
     file,
   )
   const gaps = gapsOf(survey, raw, auth)

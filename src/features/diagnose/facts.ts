@@ -81,8 +81,8 @@ export class Facts {
   }
 
   effects(span: Span, host?: string): Effects {
-    const shared = ({ fromMs, toMs }: Span): number => Math.min(toMs, span.toMs) - Math.max(fromMs, span.fromMs)
-    const outageMs = host === undefined ? sum(during(this.outages, span), shared) : 0
+    const overlapMs = ({ fromMs, toMs }: Span): number => Math.min(toMs, span.toMs) - Math.max(fromMs, span.fromMs)
+    const outageMs = host === undefined ? sum(during(this.outages, span), overlapMs) : 0
     return { ...effectsOf(this.#troubleIn(span, host)), outageMs }
   }
 

@@ -45,7 +45,7 @@ import {
 import { removing } from './removal-checks.ts'
 import { goneNamed, goneTarget, removeGone } from './remove-gone.ts'
 import { isAbout, leaverNamed, leaverRecorded } from './removed-member.ts'
-import { leavingNodes, replacedArgument, replacedBy, withNodes } from './suspended.ts'
+import { leavingNodes, replacedArgument, replacedRecord, withNodes } from './suspended.ts'
 
 const operationName = 'member remove'
 
@@ -76,7 +76,7 @@ export function memberRemove(word: string, options: OperationOptions): Promise<E
         return { node: target?.name ?? word }
       },
       confirmClaim: (claim, observed) => confirmRemoval(session, word, claim, { observed, cleanup, options }),
-      cancellation: { replaced: replacedBy, undo: (record) => undo(session, record) },
+      cancellation: { replaced: replacedRecord, undo: (record) => undo(session, record) },
       observe: () => observeAfterElection(withNodes(session, [...leaving, ...(known?.node ? [known.node] : [])])),
       decide: async (found) => {
         const target = found.own ? leaverRecorded(found.own) : leaverNamed(cluster, word, found.observed, cleanup)

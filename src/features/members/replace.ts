@@ -44,7 +44,7 @@ import { addPendingCleanup, forgetReusedHost, removePendingCleanup } from './pen
 import { replacementStages } from './recorded.ts'
 import { memberNamed } from './removed-member.ts'
 import { checkRemaining, replaceAndDisarm } from './repair.ts'
-import { joinOf, leavingNodes, replacedArgument, replacedBy, withNodes, type JoinPlan } from './suspended.ts'
+import { joinOf, leavingNodes, replacedArgument, replacedRecord, withNodes, type JoinPlan } from './suspended.ts'
 
 export interface ReplaceOptions extends OperationOptions {
   with?: string
@@ -81,7 +81,7 @@ export function memberReplace(name: string, options: ReplaceOptions, confirmFoun
       confirmClaim: (claim, observed) => confirmReplacement(session, options, { name, claim, observed }),
       // The old member has not left yet, so only the address that `--with` wrote must be restored.
       cancellation: {
-        replaced: replacedBy,
+        replaced: replacedRecord,
         undo: async (record) => {
           await takeMovesBack(session, movesRecorded(record))
           for (const { from } of movesRecorded(record)) await removePendingCleanup(session, from.peer.address)

@@ -91,7 +91,7 @@ export function replacedArgument({ unfinished, suspended }: BeforeRun): { replac
   return unfinished === undefined || isDeepStrictEqual(unfinished, suspended) ? {} : { replaced: unfinished }
 }
 
-export function replacedBy({ args }: OperationRecord): OperationRecord | undefined {
+export function replacedRecord({ args }: OperationRecord): OperationRecord | undefined {
   return args['replaced'] as OperationRecord | undefined
 }
 

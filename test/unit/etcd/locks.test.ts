@@ -4,7 +4,7 @@ import type { KeyEvent } from '#etcd/kv/model.ts'
 import { encode } from '#etcd/kv/protobuf.ts'
 import { authPatch, readAuthStore } from '#etcd/snapshot/auth-store.ts'
 import type { ReadBytes } from '#etcd/snapshot/bbolt-bytes.ts'
-import { patchAfter, type DatabasePatch } from '#etcd/snapshot/bbolt-patch.ts'
+import { combinePatches, type DatabasePatch } from '#etcd/snapshot/bbolt-patch.ts'
 import { DatabaseWriter } from '#etcd/snapshot/bbolt-writer.ts'
 import { changeRecords, eachChange, revisionKey } from '#etcd/snapshot/changes.ts'
 import { changesAfter, removalPatch, shortLeases, storedLocks, storedRevision } from '#etcd/snapshot/locks.ts'
@@ -79,7 +79,7 @@ test('one patch replaces the users and deletes the locks', () => {
   const removal = { keys: ['key0'], leases: new Set<bigint>() }
   const after = patched(
     before,
-    patchAfter(users, { read, sizeBytes }, (...pages) => removalPatch(...pages, removal)),
+    combinePatches(users, { read, sizeBytes }, (...pages) => removalPatch(...pages, removal)),
   )
   expect([readAuthStore(...reading(after)).isOn, keysIn(after).length]).toEqual([true, 49])
 })

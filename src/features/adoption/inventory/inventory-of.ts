@@ -28,7 +28,7 @@ export function inventoryOf({ members: surveyed }: Survey, { cluster, ssh }: Abo
   const members = surveyed.map((member) => likeTheOthers(member, surveyed))
   const future = { version, service: service.name, account: `${service.user}:${service.group}` }
   const settings = members.map(({ etcd }) => (etcd === undefined ? {} : keptSettings(etcd, future)))
-  const common = shared(settings)
+  const common = commonEntries(settings)
   const data = members.map(({ etcd }) => etcd && usable(etcd.dataDir, `/var/lib/${service.name}`))
   const wal = members.map(
     ({ etcd }) => etcd?.walDir && usable(parentOfLog(etcd.walDir), `/var/lib/${service.name}-wal`),
@@ -96,7 +96,7 @@ function pathsFor(service: string, data: readonly (string | undefined)[], wal: r
 }
 
 /** The entries that all have. */
-export function shared(all: readonly Record<string, unknown>[]): Record<string, unknown> {
+export function commonEntries(all: readonly Record<string, unknown>[]): Record<string, unknown> {
   const [first = {}, ...others] = all
   return Object.fromEntries(
     Object.entries(first).filter(([flag, value]) =>

@@ -7,7 +7,7 @@ import { flagIn } from '#etcd/settings/flag-defaults.ts'
 import { isLoopback, isWildcard } from '#inventory/network/urls.ts'
 import { defaultPaths } from '#inventory/paths/path-presets.ts'
 import { reservedPeerName } from '#pki/peer-name.ts'
-import { shared } from '../inventory/inventory-of.ts'
+import { commonEntries } from '../inventory/inventory-of.ts'
 import { readable } from '../inventory/kept-settings.ts'
 import { nodeOf } from '../inventory/node-of.ts'
 import { oldestRelease } from '../inventory/valid-inventory.ts'
@@ -27,8 +27,8 @@ export function inventoryOfUnits(cluster: string, members: readonly OwnMember[],
   const units = members.flatMap(({ unit }) => unit ?? [])
   const most = <T>(key: string, of: (unit: OwnUnit) => T): T | undefined => agreement.ofMost(key, units.map(of))
   const version = most('version', (unit) => unit.version) ?? units[0]?.version ?? oldestRelease
-  const settings = shared(units.map((unit) => settingsOf(unit, version)))
-  const directories = shared(units.map(directoriesOf))
+  const settings = commonEntries(units.map((unit) => settingsOf(unit, version)))
+  const directories = commonEntries(units.map(directoriesOf))
   const paths = {
     bin: most('paths.bin', ({ lines }) => dirname(lines['ExecStart'] ?? '')),
     config: most('paths.config', ({ lines }) => dirname(lines['EnvironmentFile'] ?? '')),

@@ -35,7 +35,7 @@ export interface Askable {
 }
 
 /** Connects to these hosts, and closes all connections after `work`, which may reach further ones. */
-export async function withHosts<T>(
+export async function withReachedHosts<T>(
   addresses: readonly string[],
   about: Reaching,
   work: (hosts: Map<string, Reached>) => Promise<T>,

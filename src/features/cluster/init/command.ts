@@ -35,8 +35,13 @@ export function init(options: InitOptions, version: string): Promise<ExitCode> {
         },
         print,
       })
-      const shared = await offeredState(options, isAttended ? ask : undefined, print)
-      const raw = { ...answered, settings: initialSettings(String(answered['version']).trim()), backup, ...shared }
+      const stateSection = await offeredState(options, isAttended ? ask : undefined, print)
+      const raw = {
+        ...answered,
+        settings: initialSettings(String(answered['version']).trim()),
+        backup,
+        ...stateSection,
+      }
       const found = examined(raw)
       if (found.kind === 'wrong') throw refusal(file, found.problems, () => undefined)
       const { cluster } = found
@@ -49,7 +54,7 @@ export function init(options: InitOptions, version: string): Promise<ExitCode> {
       const folder = dirname(file)
       const help = home === undefined ? await addOwnDependency(folder, version) : await addTypesOf(home, folder)
       if (options.json === true) process.stdout.write(`${JSON.stringify(initJson(cluster, hosts, help))}\n`)
-      else for (const line of outcome(file, help).toSpliced(-1, 0, stateAdvice(shared))) print(line)
+      else for (const line of outcome(file, help).toSpliced(-1, 0, stateAdvice(stateSection))) print(line)
       return exitCode.done
     }),
   )

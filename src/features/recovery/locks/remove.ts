@@ -4,7 +4,7 @@ import { DeployError } from '#base/errors.ts'
 import { writeRecord, type Intent } from '#engine/intent.ts'
 import type { Problem } from '#engine/problem.ts'
 import { BrokenDatabase, type ReadBytes } from '#etcd/snapshot/bbolt-bytes.ts'
-import { patchAfter, type DatabasePatch } from '#etcd/snapshot/bbolt-patch.ts'
+import { combinePatches, type DatabasePatch } from '#etcd/snapshot/bbolt-patch.ts'
 import { changesAfter, removalPatch, storedRevision, type Lock } from '#etcd/snapshot/locks.ts'
 import { readSnapshot } from '#features/past/api.ts'
 import type { NodeName } from '#inventory/model.ts'
@@ -76,7 +76,7 @@ export async function locksForAll(
   const stored = await readLocks({ file })
   const removal = removalOf(stored, fromBits(stored, recorded.locks.kept))
   return readPages(session, { file }, (read, sizeBytes) =>
-    patchAfter(earlier, { read, sizeBytes }, (...patched) => removalPatch(...patched, removal)),
+    combinePatches(earlier, { read, sizeBytes }, (...patched) => removalPatch(...patched, removal)),
   )
 }
 

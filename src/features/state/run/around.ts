@@ -9,7 +9,7 @@ import { Reopen, type FetchingSession, type SharedRun } from '#session/sharing.t
 import { indexOf } from '../files.ts'
 import { connected } from '../hosts/shelves.ts'
 import { reportDifference, updateAdvice, warnIfOutdated } from '../standing/report.ts'
-import { standingAfterFetch, standingOf, type Standing } from '../standing/working-cluster.ts'
+import { compareAfterFetch, compareWithSharedState, type Standing } from '../standing/working-cluster.ts'
 import { hostsHolding } from '../sync/survey.ts'
 import { Keeper } from './keeper.ts'
 import { ifUpToDate } from './optimistic.ts'
@@ -22,7 +22,7 @@ export async function around(session: Session, { command, options }: SharedRun, 
   const { sharedState } = commandTraits(command)
   if (sharedState === 'own') return work(session)
   const parts = partsOf(session, command)
-  const keeper = new Keeper(session, command, parts, await standingAfterFetch(session.cluster, command))
+  const keeper = new Keeper(session, command, parts, await compareAfterFetch(session.cluster, command))
   const purges = 'purge' in options
   try {
     const code = await fetchAndWork(
@@ -50,7 +50,7 @@ export async function around(session: Session, { command, options }: SharedRun, 
 }
 
 export async function workingCluster(written: Cluster, command: string | undefined, emit?: Emit): Promise<Cluster> {
-  const standing = await standingOf(written, command)
+  const standing = await compareWithSharedState(written, command)
   if (emit !== undefined) warnIfOutdated(emit, standing)
   return standing.cluster
 }
@@ -59,7 +59,7 @@ export async function fetch(session: FetchingSession, command: string): Promise<
   const obstacle = await obstacleOf(session, partsOf(session, command))
   if (obstacle !== undefined && commandTraits(command).sharedState === 'required') throw obstacle
   if (obstacle !== undefined) warnOfObstacle(session, obstacle)
-  warnIfOutdated(session.emit, await standingAfterFetch(session.cluster, command))
+  warnIfOutdated(session.emit, await compareAfterFetch(session.cluster, command))
 }
 
 async function fetchAndWork(
@@ -77,7 +77,7 @@ async function fetchAndWork(
   }
   keeper.notFetched = await obstacleOf(session, parts)
   keeper.obstacle = keeper.notFetched
-  await keeper.begin(await standingAfterFetch(session.cluster, command))
+  await keeper.begin(await compareAfterFetch(session.cluster, command))
   await reportOutdated(keeper, parts, { command, options })
   if (keeper.obstacle !== undefined && keeper.isRescue) warnOfObstacle(session, keeper.obstacle)
   // Fail instead of warning: an unattended run with nothing to do prints no warnings, and the next renewal would fail.

@@ -30,7 +30,7 @@ export interface Standing {
 const files = new WeakMap<object, Cluster>()
 
 /** Compares with the state that was fetched last. This needs no host and no passphrase. */
-export async function standingOf(written: Cluster, command: string | undefined): Promise<Standing> {
+export async function compareWithSharedState(written: Cluster, command: string | undefined): Promise<Standing> {
   const { state } = withStoredState(written)
   const local = new LocalCopy(written, state.recordPath)
   const outdated = outdatedOf(local.position(), writtenInventory(written))
@@ -44,11 +44,11 @@ export async function standingOf(written: Cluster, command: string | undefined):
 }
 
 /**
- * Like `standingOf`, after a fetch. Throws `Reopen` if the values have changed, as the session may have the wrong
+ * Like `compareWithSharedState`, after a fetch. Throws `Reopen` if the values have changed, as the session may have the wrong
  * hosts.
  */
-export async function standingAfterFetch(cluster: Cluster, command: string): Promise<Standing> {
-  const standing = await standingOf((cluster.state && files.get(cluster.state)) ?? cluster, command)
+export async function compareAfterFetch(cluster: Cluster, command: string): Promise<Standing> {
+  const standing = await compareWithSharedState((cluster.state && files.get(cluster.state)) ?? cluster, command)
   if (isDeepStrictEqual(standing.cluster.state?.declared, cluster.state?.declared)) return standing
   throw new Reopen(standing.written)
 }

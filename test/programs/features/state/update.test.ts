@@ -5,14 +5,14 @@ import { expect, test } from 'vitest'
 
 import { caIn } from '#features/state/inventory.ts'
 import { offerUpdate } from '#features/state/standing/update.ts'
-import { standingOf } from '#features/state/standing/working-cluster.ts'
+import { compareWithSharedState } from '#features/state/standing/working-cluster.ts'
 import { value } from '../../../unit/features/state/controllers.ts'
 import { dialog, json, team, type Sources } from '../../../unit/features/state/team.ts'
 import { companyCa, type CompanyCa } from '../../../unit/pki/signer/company-ca.ts'
 
 async function updated(applied: Sources[], own: Sources, flag = '--update-inventory') {
   const { ben, written } = await team(applied, own)
-  const before = await standingOf(written, 'status')
+  const before = await compareWithSharedState(written, 'status')
   const update = await offerUpdate(dialog(flag), ben.local, written, before.outdated!)
   const files = Object.keys(own).map((name) => [name, readFileSync(join(dirname(written.file), name), 'utf8')])
   return { ...update, before: before.cluster, files: Object.fromEntries(files) as Sources }

@@ -10,7 +10,7 @@ import { declaredCommands } from '#engine/command-traits.ts'
 import { meaningOf } from '#features/state/inventory.ts'
 import { around } from '#features/state/run/around.ts'
 import { Keeper } from '#features/state/run/keeper.ts'
-import { standingOf } from '#features/state/standing/working-cluster.ts'
+import { compareWithSharedState } from '#features/state/standing/working-cluster.ts'
 import { beginOperation } from '#session/operation/record.ts'
 import { value } from './controllers.ts'
 import { dialog, json, team } from './team.ts'
@@ -42,7 +42,7 @@ test.each(rowOf('command +\\| current').map((name, column) => ({ name, column })
     const { ben, written } = await team(history, json(own), hadFirst)
     const expectRow = async (command: string, row: string): Promise<void> => {
       const cell = rowOf(`${row}:`)[column]
-      const standing = await standingOf(written, command)
+      const standing = await compareWithSharedState(written, command)
       const { cluster } = standing
       const applying = (...flags: string[]): Promise<string> =>
         new Keeper(
@@ -78,7 +78,7 @@ test('the note of an earlier release still tells an edited file from an old one'
   const { ben, written } = await team(history, json(value), false)
   const differenceAfter = async (had: typeof value): Promise<string | undefined> => {
     await ben.local.update({ agreed: { meaning: meaningOf({ main: '', sources: {}, value: had }), spelling: '' } })
-    return (await standingOf(written, 'status')).outdated?.difference
+    return (await compareWithSharedState(written, 'status')).outdated?.difference
   }
   expect([await differenceAfter(newer), await differenceAfter(value)]).toEqual([undefined, 'old'])
 })
@@ -108,14 +108,14 @@ test('logins and sources of secrets stay those of this controller', async () => 
     [json(of('ana')), json({ ...of('ana'), nodes: { ...value.nodes, node4 } })],
     json(of('ben')),
   )
-  const { cluster, outdated } = await standingOf(written, 'maintain')
+  const { cluster, outdated } = await compareWithSharedState(written, 'maintain')
   expect([outdated?.difference, cluster.nodes[3]?.ssh]).toMatchObject(['old', { user: 'ben', port: 2222 }])
   expect(JSON.stringify(cluster).replaceAll(homedir(), '~')).not.toMatch(/\bana\b/)
 })
 
 test('a change from the repository that its author has reverted is no local edit', async () => {
   const { written } = await team([...history, json(value)], json(newer))
-  expect((await standingOf(written, 'up')).outdated?.difference).toBe('earlier')
+  expect((await compareWithSharedState(written, 'up')).outdated?.difference).toBe('earlier')
 })
 
 test('a new node gets the login that all other nodes have', async () => {
@@ -124,5 +124,5 @@ test('a new node gets the login that all other nodes have', async () => {
   )
   const added = { ...value, nodes: { ...value.nodes, node4: { address: '192.0.2.4' } } }
   const { written } = await team([json(value), json(added)], json({ ...value, nodes }))
-  expect((await standingOf(written, 'maintain')).cluster.nodes[3]?.ssh.user).toBe('ben')
+  expect((await compareWithSharedState(written, 'maintain')).cluster.nodes[3]?.ssh.user).toBe('ben')
 })

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 
 import { placeCa } from '#features/state/standing/signer.ts'
 import { offerUpdate } from '#features/state/standing/update.ts'
-import { standingOf } from '#features/state/standing/working-cluster.ts'
+import { compareWithSharedState } from '#features/state/standing/working-cluster.ts'
 import { sourceText } from '#inventory/source/print.ts'
 import { inventory, value } from './controllers.ts'
 import { dialog, json, team, type Sources } from './team.ts'
@@ -15,7 +15,7 @@ const module = (values: object): Sources => ({ 'inventory.mjs': source(values) }
 
 async function updated(applied: Sources[], own: Sources, flag = '--update-inventory') {
   const { ben, written } = await team(applied, own)
-  const before = await standingOf(written, 'status')
+  const before = await compareWithSharedState(written, 'status')
   const update = await offerUpdate(dialog(flag), ben.local, written, before.outdated!)
   const files = Object.keys(own).map((name) => [name, readFileSync(join(dirname(written.file), name), 'utf8')])
   return { ...update, before: before.cluster, files: Object.fromEntries(files) as Sources }
