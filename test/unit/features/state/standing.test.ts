@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 
 import { expect, test } from 'vitest'
@@ -16,13 +15,17 @@ import { value } from './controllers.ts'
 import { dialog, json, team } from './team.ts'
 
 program('0.0.0', () => {})
-const page = readFileSync(new URL('../../../../docs/shared-state.md', import.meta.url), 'utf8')
-const rowOf = (start: string): string[] =>
-  new RegExp(`^\\| ${start}.*`, 'm')
-    .exec(page)![0]
-    .split('|')
-    .slice(2, -1)
-    .map((cell) => cell.trim())
+
+/** The values that each kind of command uses, in the order of `situations`. `both`: the applied ones with local edits. */
+const valuesUsed = {
+  reads: ['yours', 'applied', 'applied', 'both', 'yours'],
+  repairs: ['yours', 'applied', 'applied', 'both', 'yours'],
+  renews: ['yours', 'applied', 'applied', 'both', 'yours'],
+  changes: ['yours', 'update first', 'yours', 'yours', 'yours'],
+  resumes: ['yours', 'applied', 'applied', 'both', 'yours'],
+  applies: ['yours', 'yours', 'yours', 'yours', 'yours'],
+}
+const applies = ['up', 'plan', 'state passphrase', 'state resolve']
 
 const newer = { ...value, version: '3.7.4' }
 const edit = { tls: { leafDays: 100 } }
@@ -35,13 +38,13 @@ const situations: Record<string, [own: object, hadFirst: boolean]> = {
   unknown: [{ ...value, ...edit }, false],
 }
 
-test.each(rowOf('command +\\| current').map((name, column) => ({ name, column })))(
-  'every command follows the table of the manual if the inventory is $name',
+test.each(Object.keys(situations).map((name, column) => ({ name, column })))(
+  'every command follows the rules of the manual if the inventory is $name',
   async ({ name, column }) => {
     const [own, hadFirst] = situations[name]!
     const { ben, written } = await team(history, json(own), hadFirst)
-    const expectRow = async (command: string, row: string): Promise<void> => {
-      const cell = rowOf(`${row}:`)[column]
+    const expectRow = async (command: string, row: keyof typeof valuesUsed): Promise<void> => {
+      const cell = valuesUsed[row][column]
       const standing = await compareWithSharedState(written, command)
       const { cluster } = standing
       const applying = (...flags: string[]): Promise<string> =>
@@ -64,10 +67,9 @@ test.each(rowOf('command +\\| current').map((name, column) => ({ name, column })
         cell === 'update first' ? 'inventory-outdated' : 'runs',
       ])
     }
-    const applies = /^\| applies:.*/m.exec(page)![0]
     expect(declaredCommands().size).toBeGreaterThan(50)
     for (const [command, { kind }] of declaredCommands())
-      await expectRow(command, applies.includes(`\`${command}\``) ? 'applies' : kind)
+      await expectRow(command, applies.includes(command) ? 'applies' : kind)
     await ben.state.record.write(beginOperation({ name: 'upgrade', args: {}, finish: suggest`upgrade` }))
     await expectRow('upgrade', 'resumes')
     await expectRow('member add', 'changes')
