@@ -48,7 +48,7 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
       const binaries = await binariesOf(options.binaries, file)
       const auth = await rootOf(options.rootPassword, file, reveal)
       // `adopt` asks no questions here, so shared state is only suggested in the report.
-      const stateSection = await offeredState(options, undefined, print)
+      const stateKey = await offeredState(options, undefined, print)
       const about: Surveying = {
         command: 'adopt',
         options,
@@ -69,13 +69,12 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
       }
       const { json, lines } = await withReachedHosts(addresses, about, async (hosts) => {
         const own = await surveyOwn(hosts, addresses, about, options.cluster)
-        if (own !== undefined) return writeOwn(own, about, stateSection)
-        return writeFound(await surveyCluster(hosts, addresses, about), about, stateSection, options.cluster)
+        if (own !== undefined) return writeOwn(own, about, stateKey)
+        return writeFound(await surveyCluster(hosts, addresses, about), about, stateKey, options.cluster)
       })
       if (options.json === true) process.stdout.write(`${jsonText(json)}\n`)
       else
-        for (const line of [...lines, stateAdvice(stateSection), ...nextLines(options, json.obstacles.length)])
-          print(line)
+        for (const line of [...lines, stateAdvice(stateKey), ...nextLines(options, json.obstacles.length)]) print(line)
       return exitCode.done
     }),
   )
@@ -90,13 +89,13 @@ interface Written {
 async function writeFound(
   survey: Survey,
   { file, ssh, auth, binaries }: Surveying,
-  stateSection: Raw,
+  stateKey: Raw,
   name: string | undefined,
 ): Promise<Written> {
   refuseWrongPassword(survey)
   const plain = inventoryOf(survey, { cluster: name ?? nameFor(survey), ssh })
   const found = withBinaries(withAuth(plain, survey, auth), binaries)
-  const { raw, cluster } = usableInventory({ ...found, ...stateSection }, file)
+  const { raw, cluster } = usableInventory({ ...found, ...stateKey }, file)
   const how = `Written by etcd-deploy adopt from the running cluster ${survey.clusterId}.`
   await createInventory(file, inventoryText(raw, how), cluster)
   const needs = needsOf(survey, new Date())
@@ -106,13 +105,9 @@ async function writeFound(
   return { json, lines: [...reportLines(survey, json), ...authNotes(survey, auth), ...needLines(needs), ...notes] }
 }
 
-async function writeOwn(
-  survey: OwnSurvey,
-  { file, ssh, auth, binaries }: Surveying,
-  stateSection: Raw,
-): Promise<Written> {
+async function writeOwn(survey: OwnSurvey, { file, ssh, auth, binaries }: Surveying, stateKey: Raw): Promise<Written> {
   const { raw, cluster } = usableInventory(
-    { ...withBinaries(ownInventory(survey, ssh, auth), binaries), ...stateSection },
+    { ...withBinaries(ownInventory(survey, ssh, auth), binaries), ...stateKey },
     file,
   )
   const gaps = gapsOf(survey, raw, auth)

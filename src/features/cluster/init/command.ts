@@ -35,13 +35,8 @@ export function init(options: InitOptions, version: string): Promise<ExitCode> {
         },
         print,
       })
-      const stateSection = await offeredState(options, isAttended ? ask : undefined, print)
-      const raw = {
-        ...answered,
-        settings: initialSettings(String(answered['version']).trim()),
-        backup,
-        ...stateSection,
-      }
+      const stateKey = await offeredState(options, isAttended ? ask : undefined, print)
+      const raw = { ...answered, settings: initialSettings(String(answered['version']).trim()), backup, ...stateKey }
       const found = examined(raw)
       if (found.kind === 'wrong') throw refusal(file, found.problems, () => undefined)
       const { cluster } = found
@@ -54,7 +49,7 @@ export function init(options: InitOptions, version: string): Promise<ExitCode> {
       const folder = dirname(file)
       const help = home === undefined ? await addOwnDependency(folder, version) : await addTypesOf(home, folder)
       if (options.json === true) process.stdout.write(`${JSON.stringify(initJson(cluster, hosts, help))}\n`)
-      else for (const line of outcome(file, help).toSpliced(-1, 0, stateAdvice(stateSection))) print(line)
+      else for (const line of outcome(file, help).toSpliced(-1, 0, stateAdvice(stateKey))) print(line)
       return exitCode.done
     }),
   )
