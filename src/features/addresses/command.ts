@@ -26,6 +26,7 @@ import { operationName } from './operation-name.ts'
 import { newPlan, resumedPlan, type ChangeIpOptions } from './plan.ts'
 import { refuseEarlyFor } from './preflight.ts'
 import { recoveryProbe } from './probe.ts'
+import { restoresQuorum } from './recorded.ts'
 import { resumeMoves, wishesWhileMoving } from './resume.ts'
 
 /** Changes addresses, ports or DNS names of members. Reads their current ones from the hosts and from etcd. */
@@ -104,7 +105,7 @@ async function resumed(
       // The suggested command names only one member, because that sets the direction for all recorded moves.
       `to resume it: ${changeBackLine(moves.slice(0, 1).map(turnedRound))}`,
       `to cancel it, if no member has moved yet: ${abortLine(recorded)}`,
-      ...(recorded.args['copy'] === undefined ? [`to move members back: ${changeBackLine(moves)}`] : []),
+      ...(restoresQuorum(recorded) ? [] : [`to move members back: ${changeBackLine(moves)}`]),
     ],
   })
 }

@@ -5,6 +5,7 @@ import { endpoints, placeIn, sameEndpoints, wished, type Move, type Wish } from 
 import { movesRecorded } from '#session/operation/recorded-places.ts'
 import { wishesOf, type AddressArguments } from './arguments.ts'
 import { turnedRound } from './change-line.ts'
+import { restoresQuorum } from './recorded.ts'
 
 /** During an unfinished change, the arguments may name old or new addresses, also of members that do not move. */
 export function wishesWhileMoving(options: AddressArguments, cluster: Cluster, moves: readonly Move[]): Wish[] {
@@ -30,7 +31,7 @@ export function resumeMoves(recorded: OperationRecord, wishes: readonly Wish[]):
   const leadsAllBack =
     asked.every(({ leads }) => leads === 'back') &&
     moves.every(({ node }) => asked.some(({ move }) => move?.node === node))
-  if (leadsAllBack && recorded.args['copy'] === undefined)
+  if (leadsAllBack && !restoresQuorum(recorded))
     return { ...recorded, args: { ...recorded.args, moves: moves.map(turnedRound) } }
   throw refusedError({
     code: 'operation-unfinished',
@@ -38,9 +39,9 @@ export function resumeMoves(recorded: OperationRecord, wishes: readonly Wish[]):
     tried: `move ${asked.map(({ goal }) => goal).join(', ')}`,
     next: [
       `finish it first: ${finishCommand(recorded)}`,
-      recorded.args['copy'] === undefined
-        ? `or roll it back: the same command with ${moves.map(turnedRound).map(describe).join(', ')}`
-        : 'move the members back once the cluster has quorum',
+      restoresQuorum(recorded)
+        ? 'move the members back once the cluster has quorum'
+        : `or roll it back: the same command with ${moves.map(turnedRound).map(describe).join(', ')}`,
       'if a host has neither the old nor the new address: give it the new one for a while (ip addr add), and finish the change',
     ],
   })
