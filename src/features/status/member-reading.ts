@@ -44,21 +44,20 @@ export interface MemberReading {
 
 /** Returns the nodes of the inventory in their order, then the members that are not in the inventory. */
 export function memberReadings(reading: StatusReading): MemberReading[] {
-  const { cluster, observed } = reading
+  const { cluster, observed, operation } = reading
+  const start = startAdvice(cluster, observed, operation)
   const matches = matchedMembers(cluster, observed)
   const taken = new Set<string>()
   const ofNodes = cluster.nodes.map((node) => {
     const entry = memberOfNode(cluster, node.name, observed) ?? likely(node, matches ?? [], taken)
     if (entry !== undefined) taken.add(entry.id)
-    return memberReading(reading, { name: node.name, node, entry, listKnown: matches !== undefined })
+    return { name: node.name, node, entry }
   })
-  const others = (matches ?? []).filter(({ member }) => !taken.has(member.id))
-  return [
-    ...ofNodes,
-    ...others.map(({ member: entry }) =>
-      memberReading(reading, { name: nameOf(cluster, observed, entry), node: undefined, entry, listKnown: true }),
-    ),
-  ]
+  const others = (matches ?? [])
+    .filter(({ member }) => !taken.has(member.id))
+    .map(({ member: entry }) => ({ name: nameOf(cluster, observed, entry), node: undefined, entry }))
+  const listKnown = matches !== undefined
+  return [...ofNodes, ...others].map((member) => memberReading(reading, start, { ...member, listKnown }))
 }
 
 /** If the inventory confuses members, the row of a node shows the member with its name. */
@@ -80,9 +79,10 @@ export function urlsToAsk(cluster: Cluster, observed: ObservedState): string[] {
 
 function memberReading(
   reading: StatusReading,
+  start: ReturnType<typeof startAdvice>,
   member: Pick<MemberReading, 'name' | 'node' | 'entry' | 'listKnown'>,
 ): MemberReading {
-  const { cluster, observed, wire, asked, journals, recordedVoters, operation } = reading
+  const { cluster, observed, wire, asked, journals, recordedVoters } = reading
   const found = member.node === undefined ? undefined : observedHost(cluster, member.node, observed)
   const host = found?.kind === 'reached' ? found : undefined
   const answer = member.entry?.clientUrls.map((url) => asked?.others.get(url)).find((each) => each !== undefined)
@@ -90,7 +90,6 @@ function memberReading(
   const onWire = wire.get(member.name)?.metrics
   const id = member.entry?.id ?? status?.memberId
   const canBeReplaced = hasQuorum(cluster, observed)
-  const start = startAdvice(cluster, observed, operation)
   return {
     ...member,
     isNoMemberYet: recordedVoters?.includes(member.name) === false,
