@@ -1,7 +1,7 @@
-import { refusedError, usageError, type ExitCode } from '#base/errors.ts'
+import { refusedError, type ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
-import { finishCommand, type OperationRecord } from '#engine/operation.ts'
-import { refusal, type Problem } from '#engine/problem.ts'
+import type { OperationRecord } from '#engine/operation.ts'
+import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import {
   checkMoves,
@@ -12,23 +12,20 @@ import {
 } from '#features/addresses/api.ts'
 import { duringAdoption, type ConfirmFound } from '#features/adoption/api.ts'
 import { nodeNamed } from '#inventory/find-node.ts'
-import type { Cluster, Endpoints, Node } from '#inventory/model.ts'
-import { endpoints, placeAfter, placeIn, sameEndpoints, wished, type Move } from '#inventory/move.ts'
-import { addressProblem, canonicalAddress } from '#inventory/network/address.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
+import { endpoints, placeAfter, type Move } from '#inventory/move.ts'
+import { canonicalAddress } from '#inventory/network/address.ts'
 import { observeAfterElection } from '#observe/after-election.ts'
 import { compareHashes } from '#observe/integrity/compare-hashes.ts'
 import { readHashes } from '#observe/integrity/read-hashes.ts'
 import { isHealthy, isRemoved, memberList } from '#observe/members.ts'
-import { hasPeerConnection } from '#observe/network/peer-connections.ts'
 import { hostsOf } from '#observe/new-nodes.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
 import { nodeProblems } from '#preflight/members/membership.ts'
-import { addedMember } from '#preflight/members/partial-join.ts'
 import { checkQuorumToReplace, withoutList } from '#preflight/quorum/members.ts'
 import { nodeOf, withSuspended } from '#preflight/typed-operation.ts'
 import { recordNames } from '#preflight/unfinished.ts'
-import { unreachableProblems } from '#preflight/unreachable.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
 import { confirmedIf, type Verdict } from '#session/operation/claims.ts'
@@ -39,6 +36,7 @@ import { reportEndpoints } from '#session/print-cluster.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
 import { confirmLeaving } from './clients.ts'
+import { checkOwnSshAddress, checkSameAddress, isElsewhere, moved, moveOf, withOldPlace } from './new-host.ts'
 import { oldHostOf, warnOfOldHost } from './old-host.ts'
 import { addPendingCleanup, forgetReusedHost, removePendingCleanup } from './pending-cleanup.ts'
 import { replacementStages } from './recorded.ts'
@@ -164,17 +162,6 @@ async function planOf(
   }
 }
 
-/** A member that has never started has no name, so only its previous address shows that it is the old one. */
-function withOldPlace(join: JoinPlan, [move]: readonly Move[]): JoinPlan {
-  if (move === undefined) return join
-  const clusterDuring = (cluster: Cluster): Cluster => {
-    const during = join.change.clusterDuring?.(cluster) ?? cluster
-    const formerly = { ...move.from, named: false }
-    return { ...during, nodes: during.nodes.map((node) => (node.name === move.node ? { ...node, formerly } : node)) }
-  }
-  return { ...join, change: { ...join.change, clusterDuring } }
-}
-
 /** The edited inventory does not know which members another tool runs. */
 function withFound(edited: Session, before: Cluster): Session {
   const nodes = edited.cluster.nodes.map((node) => {
@@ -244,56 +231,4 @@ async function problemsOf(
   await refuseEarly(among, undefined, { ...join.change, operation: recordNames(unfinished) })
   if (join.note !== undefined) session.emit({ type: 'note', message: join.note })
   return []
-}
-
-/** `--with` does not change an SSH address that differs from the member's, so that may still lead to the dead host. */
-function checkOwnSshAddress(node: Node, [move]: readonly Move[], observed: ObservedState): Problem[] {
-  if (move === undefined || placeAfter(node.ssh, move).host !== node.ssh.host) return []
-  if (sameEndpoints(move.from, move.to)) return []
-  const also = [`if this is the old host: set ssh.host and ssh.port of ${node.name} in the inventory to the new one`]
-  return unreachableProblems(node, observed, { forming: false, also })
-}
-
-/** Returns the move to the address of `--with`. Without that option, the member keeps its address. */
-function moveOf(node: Node, address: string | undefined): Move[] {
-  if (address === undefined) return []
-  const problem = addressProblem(address)
-  if (problem !== undefined) throw usageError(problem)
-  const from = endpoints(node)
-  return [{ node: node.name, from, to: wished(from, { node: node.name, address: canonicalAddress(address) }) }]
-}
-
-/** Returns the cluster with the new addresses, also for SSH. */
-function moved(cluster: Cluster, moves: readonly Move[]): Cluster {
-  const nodes = cluster.nodes.map((node) => {
-    const move = moves.find((each) => each.node === node.name)
-    return move === undefined ? node : { ...node, ...move.to, ssh: placeAfter(node.ssh, move) }
-  })
-  return { ...cluster, nodes }
-}
-
-/** Whether `--with` names another address than this unfinished replacement does. */
-function isElsewhere(node: Node, address: string | undefined, recorded: OperationRecord): boolean {
-  const [asked] = moveOf(node, address)
-  return asked !== undefined && !sameEndpoints(asked.to, placeOf(node, recorded))
-}
-
-function placeOf(node: Node, recorded: OperationRecord): Endpoints {
-  return movesRecorded(recorded).find((move) => move.node === node.name)?.to ?? endpoints(node)
-}
-
-/** Refuses another address for an unfinished replacement whose new member runs at the first one. */
-function checkSameAddress(
-  { cluster }: Session,
-  node: Node,
-  address: string | undefined,
-  { begun, observed }: { begun: OperationRecord; observed: ObservedState },
-): Problem[] {
-  const runs = hasPeerConnection(observed, addedMember(cluster, begun, observed)?.peerUrls ?? [])
-  if (!runs || !isElsewhere(node, address, begun)) return []
-  return refusal({
-    message: `${node.name} is already being replaced, and runs at ${placeIn(placeOf(node, begun))}`,
-    tried: `replace it at ${address}`,
-    next: `finish it first: ${finishCommand(begun)}`,
-  })
 }
