@@ -23,8 +23,17 @@ export async function editMoves(
     leadsTo: (cluster) => hasNewAddresses(cluster, moves),
     ...(beforeWriting && { beforeWriting }),
   })
-  if (outcome.kind === 'edited') return { kind: 'edited', cluster: outcome.cluster }
+  if (outcome.kind === 'edited') return { kind: 'edited', cluster: withFound(outcome.cluster, session.cluster) }
   return { kind: hasNewAddresses(session.cluster, moves) ? 'edited' : 'computed', cluster: session.cluster }
+}
+
+/** The edited file does not know which members another tool runs. */
+function withFound(edited: Cluster, before: Cluster): Cluster {
+  const nodes = edited.nodes.map((node) => {
+    const { found } = before.nodes.find(({ name }) => name === node.name) ?? {}
+    return found === undefined ? node : { ...node, found }
+  })
+  return { ...edited, nodes }
 }
 
 async function editsFor(cluster: Cluster, moves: readonly Move[]): Promise<InventoryEdit[]> {

@@ -12,7 +12,7 @@ import {
 } from '#features/addresses/api.ts'
 import { duringAdoption, type ConfirmFound } from '#features/adoption/api.ts'
 import { nodeNamed } from '#inventory/find-node.ts'
-import type { Cluster, Node } from '#inventory/model.ts'
+import type { Node } from '#inventory/model.ts'
 import { endpoints, placeAfter, type Move } from '#inventory/move.ts'
 import { canonicalAddress } from '#inventory/network/address.ts'
 import { observeAfterElection } from '#observe/after-election.ts'
@@ -150,7 +150,7 @@ async function planOf(
       return { cluster: moved(cluster, moves) }
     },
     run: async (edited, about) => {
-      const now = join.among(withNodes(withFound(edited, listed.cluster), leaving))
+      const now = join.among(withNodes(edited, leaving))
       const stages = join.stages(await replacementStages(record))
       return replaceAndDisarm(now, options, stages, { observed, about: { ...about, ...join.change } })
     },
@@ -160,15 +160,6 @@ async function planOf(
       reportEndpoints(session.emit, edited.cluster)
     },
   }
-}
-
-/** The edited inventory does not know which members another tool runs. */
-function withFound(edited: Session, before: Cluster): Session {
-  const nodes = edited.cluster.nodes.map((node) => {
-    const { found } = before.nodes.find(({ name }) => name === node.name) ?? {}
-    return found === undefined ? node : { ...node, found }
-  })
-  return { ...edited, cluster: { ...edited.cluster, nodes } }
 }
 
 async function confirmIfServing(

@@ -7,7 +7,7 @@ import { beforeEach, expect, test } from 'vitest'
 import type { RunEvent } from '#engine/events.ts'
 import { editMoves } from '#features/addresses/edit-inventory.ts'
 import { loadInventory } from '#inventory/load.ts'
-import type { Endpoints } from '#inventory/model.ts'
+import type { Endpoints, Node } from '#inventory/model.ts'
 
 let file: string
 let events: RunEvent[]
@@ -23,7 +23,7 @@ const at = (address: string): Endpoints => ({
 })
 
 /** Moves node2 from 10.0.0.2 to 10.0.0.9. `node2`: its entry in the file before the edit. */
-async function edited(node2: string): Promise<{ outcome: string; text: string; sans: string[] | undefined }> {
+async function edited(node2: string, more: Partial<Node> = {}) {
   const text = `const { old } = { old: '10.0.0.2' }
 export default {
   cluster: 'prod',
@@ -32,14 +32,15 @@ export default {
 }
 `
   writeFileSync(file, text)
+  const loaded = await loadInventory(file, { connects: false })
   const session = {
-    cluster: await loadInventory(file, { connects: false }),
+    cluster: { ...loaded, nodes: loaded.nodes.map((node) => ({ ...node, ...more })) },
     emit: (event: RunEvent) => void events.push(event),
     ask: { confirm: () => Promise.resolve(true) } as never,
   }
   const { kind, cluster } = await editMoves(session, [{ node: 'node2', from: at('10.0.0.2'), to: at('10.0.0.9') }])
-  const sans = cluster.nodes.find(({ name }) => name === 'node2')?.sans
-  return { outcome: kind, text: readFileSync(file, 'utf8').replace(text, ''), sans }
+  const { sans, found } = cluster.nodes.find(({ name }) => name === 'node2') ?? {}
+  return { outcome: kind, text: readFileSync(file, 'utf8').replace(text, ''), sans, found }
 }
 
 test('an inventory that has only the new address is not edited', async () => {
@@ -53,6 +54,11 @@ test('the rest of the old addresses is replaced after a partial edit by hand', a
   expect(text).toContain(`{ address: '10.0.0.9', sans: ['10.0.0.9'], ssh: { host: '10.0.0.9' } }`)
   // The same run issues certificates for these names.
   expect(sans).toEqual(['10.0.0.9'])
+})
+
+test('the edited cluster still knows the members that another tool runs', async () => {
+  const found = { pid: 7 } as never
+  expect(await edited(`{ address: '10.0.0.2' }`, { found })).toMatchObject({ outcome: 'edited', found })
 })
 
 test('if code computes another use of the old address, the command prints the edit, but the operation can end', async () => {
