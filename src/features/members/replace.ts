@@ -29,7 +29,7 @@ import { recordNames } from '#preflight/unfinished.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
 import { confirmedIf, type Verdict } from '#session/operation/claims.ts'
-import { beginOperation, reachedAmid } from '#session/operation/record.ts'
+import { beginOperation, movingHosts } from '#session/operation/record.ts'
 import { movesRecorded } from '#session/operation/recorded-places.ts'
 import { runOperation, type BeforeRun, type OperationOptions, type Plan } from '#session/operation/run.ts'
 import { reportEndpoints } from '#session/print-cluster.ts'
@@ -52,16 +52,15 @@ const operationName = 'member replace'
 
 /** Replaces a dead, wiped or damaged member: removes it from the cluster, then adds it again as a new one. */
 export function memberReplace(name: string, options: ReplaceOptions, confirmFound?: ConfirmFound): Promise<ExitCode> {
-  const reachAlso = async (local: LocalCluster) => {
-    const { cluster, state } = local
-    if (options.abort === true) return reachedAmid(local)
+  const reachAlso = async ({ cluster, state }: LocalCluster) => {
     const recorded = await state.record.read()
+    if (options.abort === true) return movingHosts(cluster, recorded)
     const node = nodeNamed(cluster, name)
     const isOwn = recorded?.name === operationName && nodeOf(recorded) === name
     const [move] =
       isOwn && !isElsewhere(node, options.with, recorded) ? movesRecorded(recorded) : moveOf(node, options.with)
     return new Map([
-      ...(await reachedAmid(local)),
+      ...movingHosts(cluster, recorded),
       ...leavingNodes(cluster, recorded).map((leaving) => [leaving.name, [leaving.ssh]] as const),
       // Connects only to the new host: the old one is dead, or no longer used.
       ...(move === undefined ? [] : [[name, [placeAfter(node.ssh, move)]] as const]),

@@ -2,7 +2,7 @@ import { administratorAtHost } from '#base/own-user.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import type { Intent } from '#engine/intent.ts'
 import { finishCommand, type OperationRecord } from '#engine/operation.ts'
-import type { NodeName, SshTarget } from '#inventory/model.ts'
+import type { Cluster, NodeName, SshTarget } from '#inventory/model.ts'
 import { withSuspended } from '#preflight/typed-operation.ts'
 import type { LocalCluster } from '../load-cluster.ts'
 import type { Session } from '../session.ts'
@@ -23,9 +23,16 @@ export function beginOperation(
   return { ...operation, since: new Date().toISOString(), controller, told: [], ...(suspended && { suspended }) }
 }
 
-/** Returns the old and the new SSH addresses of hosts that an unfinished or suspended operation moves. */
 export async function reachedAmid({ cluster, state }: LocalCluster): Promise<Map<NodeName, readonly SshTarget[]>> {
-  const known = withSuspended(await state.record.read()).filter(({ claimed }) => claimed !== true)
+  return movingHosts(cluster, await state.record.read())
+}
+
+/** Returns the old and the new SSH addresses of hosts that an unfinished or suspended operation moves. */
+export function movingHosts(
+  cluster: Cluster,
+  record: OperationRecord | undefined,
+): Map<NodeName, readonly SshTarget[]> {
+  const known = withSuspended(record).filter(({ claimed }) => claimed !== true)
   return reachedAt(cluster, known.filter(({ name }) => name === 'change-ip').flatMap(movesRecorded))
 }
 
