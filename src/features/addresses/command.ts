@@ -75,7 +75,7 @@ async function decide(session: Session, options: ChangeIpOptions, found: BeforeR
     return newPlan(session, options, found, beginOperation({ name: operationName, args: { moves }, finish }, suspended))
   }
   const members = withoutNewNodes(session, observed)
-  await refuseEarlyFor(members, moves, hostsOf(members.cluster, observed))
+  await refuseEarlyFor(members, moves, found, hostsOf(members.cluster, observed))
   refuse(session, checkQuorum(members.cluster, observed))
   emit({
     type: 'note',

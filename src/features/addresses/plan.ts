@@ -40,12 +40,8 @@ interface Run {
 }
 
 /** Plans a new change of addresses. */
-export function newPlan(
-  session: Session,
-  options: ChangeIpOptions,
-  { observed }: BeforeRun,
-  record: OperationRecord,
-): Plan {
+export function newPlan(session: Session, options: ChangeIpOptions, found: BeforeRun, record: OperationRecord): Plan {
+  const { observed } = found
   const run = runOf(session, options, observed, record)
   const { members, moves } = run
   // Without quorum, etcd accepts no new peer URLs.
@@ -54,7 +50,7 @@ export function newPlan(
   const plan = commonPlan(session, run, kept)
   return {
     ...plan,
-    check: () => checkNew(session, run, recovers),
+    check: () => checkNew(session, run, found, recovers),
     needs: { ...plan.needs, secrets: areAllHealthy(members.cluster, observed) },
     ask: async () => {
       if (recovers) return { copy: await confirmRecovery(session, moves) }
@@ -141,15 +137,16 @@ function withKept({ options, moves, observed }: Run, record: OperationRecord): O
   return { ...record, args: { ...args, keepsOld }, finish: suggest`change-ip --continue` }
 }
 
-async function checkNew(session: Session, { members, moves, observed }: Run, recovers: boolean): Promise<Problem[]> {
+async function checkNew(session: Session, run: Run, found: BeforeRun, recovers: boolean): Promise<Problem[]> {
+  const { members, moves, observed } = run
   const { cluster } = session
   const impossible = checkMoves(cluster, moves, observed)
   if (impossible.length > 0) return impossible
   await refuseInvalidAddresses(cluster, moves)
   refuse(session, await checkKnownHosts(cluster, moves))
   await refuseUnissuable(members, moves, observed)
-  if (recovers) return checkRecovery(members, moves)
-  await refuseEarlyFor(members, moves)
+  if (recovers) return checkRecovery(members, moves, found)
+  await refuseEarlyFor(members, moves, found)
   return []
 }
 

@@ -3,6 +3,8 @@ import { ClusterPki } from '#desired/cluster-pki.ts'
 import { refuseClockBefore, refuseWrongClock } from '#desired/issue-times.ts'
 import { addressesOf, type Move } from '#inventory/move.ts'
 import type { ObservedState } from '#observe/state.ts'
+import { recordNames } from '#preflight/unfinished.ts'
+import type { BeforeRun } from '#session/operation/run.ts'
 import type { Session } from '#session/session.ts'
 import { refuseEarly, refuseMismatch } from '#session/stages/preflight-run.ts'
 import { operationName } from './operation-name.ts'
@@ -12,10 +14,11 @@ import { moving, changingAddresses } from './stages.ts'
 export async function refuseEarlyFor(
   session: Session,
   moves: readonly Move[],
+  { unfinished }: BeforeRun,
   observed?: ObservedState,
 ): Promise<void> {
   const { cluster } = session
-  const operation = [operationName, 'rotate-certs --ca']
+  const operation = [operationName, ...recordNames(unfinished)]
   if (moves.length === 0) return refuseMismatch(session, observed, { operation })
   await refuseEarly(session, observed, { ...changingAddresses(moves), operation })
   if (cluster.tls.mode === 'off' || !moves.some(needsCertificate)) return

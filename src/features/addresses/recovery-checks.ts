@@ -8,6 +8,7 @@ import { absentAddresses } from '#observe/network/missing-addresses.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
 import { notConfirmed } from '#session/confirm.ts'
+import type { BeforeRun } from '#session/operation/run.ts'
 import type { Session } from '#session/session.ts'
 import { hasRoom } from './back-up-data.ts'
 import { refuseEarlyFor } from './preflight.ts'
@@ -83,12 +84,12 @@ function has(observed: ObservedState, host: string, listen: string): boolean {
 }
 
 /** Finds every reason why members that lost their quorum with their old addresses cannot be recovered. */
-export async function checkRecovery(session: Session, moves: readonly Move[]): Promise<Problem[]> {
+export async function checkRecovery(session: Session, moves: readonly Move[], found: BeforeRun): Promise<Problem[]> {
   const cluster = moving(session.cluster, moves)
   const observed = await observeHosts({ ...session, cluster }, [recoveryProbe])
   const refused = recoveryProblems(cluster, moves, observed)
   if (refused.length > 0) return refused
-  await refuseEarlyFor(session, moves, observed)
+  await refuseEarlyFor(session, moves, found, observed)
   return reachedHosts(observed)
     .filter(([host, on]) => !hasRoom(clusterOn(cluster, host), on))
     .map(([host, on]) => {

@@ -16,7 +16,7 @@ import { flawProblems } from '#preflight/certificates/ca-flaws.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
 import { lockoutProblems } from '#preflight/releases/lockouts.ts'
 import { releaseProblems } from '#preflight/releases/problems.ts'
-import { abortLine, hostsClaiming } from '#preflight/unfinished.ts'
+import { abortLine, hostsClaiming, recordNames } from '#preflight/unfinished.ts'
 import { confirmQuorumImpact } from '#session/confirm.ts'
 import { beginOperation } from '#session/operation/record.ts'
 import {
@@ -27,6 +27,7 @@ import {
   type Plan,
 } from '#session/operation/run.ts'
 import { withSession, type Session } from '#session/session.ts'
+import type { ProviderWishes } from '#session/stages/etcd-provider.ts'
 import { refuseEarly, refuseMismatch } from '#session/stages/preflight-run.ts'
 import { checkSameData } from '#session/stages/same-data.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
@@ -41,8 +42,6 @@ import { releaseOf, turned, wayArguments, wayRecorded, wayTo, type UpgradePath }
 import { checkV2Keys, needsEnableV2 } from './v2-keys.ts'
 
 const operationName = 'upgrade'
-/** A CA rotation may be paused during the upgrade. */
-const allowed = [operationName, 'rotate-certs --ca']
 
 /** Upgrades or downgrades etcd on all members. The current release is read from the members. */
 export function upgrade(release: string | undefined, options: OperationOptions): Promise<ExitCode> {
@@ -122,7 +121,7 @@ async function decide(
   if (record !== undefined) return planOf(session, desired, options, { ...found, record, isNamed: asked !== undefined })
   // Without an edit, no lock is needed, and so no passphrase of the shared state.
   const check = desired.cluster.version === session.cluster.version ? refuseMismatch : refuseEarly
-  await check(desired, observed, { ...upgrading, operation: allowed })
+  await check(desired, observed, changeDuring(found))
   await editRelease(session, desired.cluster.version)
   session.emit({ type: 'note', message: `every member runs etcd ${desired.cluster.version}` })
   return undefined
@@ -191,16 +190,17 @@ function planOf(
   session: Session,
   desired: Session,
   options: OperationOptions,
-  { record, observed, own, isNamed }: BeforeRun & { record: OperationRecord; isNamed: boolean },
+  found: BeforeRun & { record: OperationRecord; isNamed: boolean },
 ): Plan {
+  const { record, observed, own, isNamed } = found
   const way = wayRecorded(record)
   const isNew = own === undefined
   return {
     record,
     check: async () => {
       const lockouts = lockoutProblems(desired.cluster.auth, way.from, way.to)
-      if (isNew) return [...lockouts, ...(await checkBegin(desired, way, observed, isNamed))]
-      return own === record ? [] : checkTurn(desired, own, observed)
+      if (isNew) return [...lockouts, ...(await checkBegin(desired, way, found, isNamed))]
+      return own === record ? [] : checkTurn(desired, own, found)
     },
     needs: { leadsTo: desired.cluster },
     ask: async () => {
@@ -225,14 +225,10 @@ function planOf(
   }
 }
 
-async function checkBegin(
-  desired: Session,
-  way: UpgradePath,
-  observed: ObservedState,
-  isNamed: boolean,
-): Promise<Problem[]> {
+async function checkBegin(desired: Session, way: UpgradePath, found: BeforeRun, isNamed: boolean): Promise<Problem[]> {
+  const { observed } = found
   const { cluster, emit } = desired
-  await refuseEarly(desired, observed, { ...upgrading, operation: allowed })
+  await refuseEarly(desired, observed, changeDuring(found))
   const ofCount = countWarnings(cluster.nodes.length)
   for (const message of cluster.warnings.filter((each) => !ofCount.includes(each))) emit({ type: 'warning', message })
   refuse(desired, flawProblems((await desired.state.openPki())?.flaws ?? []))
@@ -250,12 +246,17 @@ async function checkBegin(
   return problems
 }
 
-async function checkTurn(desired: Session, recorded: OperationRecord, observed: ObservedState): Promise<Problem[]> {
+async function checkTurn(desired: Session, recorded: OperationRecord, found: BeforeRun): Promise<Problem[]> {
+  const { observed } = found
   const problems = checkInstalled(desired.cluster, observed)
   if (problems.length > 0) return problems
-  await refuseEarly(desired, observed, { recorded, ...upgrading, operation: allowed })
+  await refuseEarly(desired, observed, { recorded, ...changeDuring(found) })
   await bring(desired, observed)
   return []
+}
+
+function changeDuring({ unfinished }: BeforeRun): ProviderWishes {
+  return { ...upgrading, operation: [operationName, ...recordNames(unfinished)] }
 }
 
 /** Downloads the binaries before the upgrade begins, so that it does not begin without them. */
