@@ -41,10 +41,12 @@ export const leaveCluster: EtcdStep = {
   next: (desired, observed) => (desired.leaves === undefined ? [] : leave(desired.leaves.id).next(desired, observed)),
 }
 
+export const removalStepName = 'remove'
+
 /** Removes a member through another one. A leader hands over the leadership first. */
 function leave(id: string): EtcdStep {
   return {
-    name: 'remove',
+    name: removalStepName,
     barrier: true,
     next: ({ cluster }, observed) => {
       const member = memberList(observed)?.find((each) => each.id === id)

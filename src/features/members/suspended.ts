@@ -16,8 +16,9 @@ import type { BeforeRun } from '#session/operation/run.ts'
 import type { Session } from '#session/session.ts'
 import type { ClusterChange } from '#session/stages/cluster-change.ts'
 import { amongMembers } from '#session/without-new-nodes.ts'
-import { addMember } from './add-steps.ts'
-import { afterRemoval } from './remove-steps.ts'
+import { rememberFormed } from '#steps/formed-marker.ts'
+import { addMember, promote } from './add-steps.ts'
+import { afterRemoval, removalStepName } from './remove-steps.ts'
 import { leaverRecorded } from './removed-member.ts'
 
 /** How a node joins, possibly while other operations are suspended. */
@@ -68,7 +69,10 @@ export async function joinOf(
   }
 }
 
-/** Only the suspended operation may change the files of the other members. The steps for etcd's list are barriers. */
+/** Besides `addMember`, these steps may run on other hosts: they change etcd's member list, or mark a formed cluster. */
+const forWholeCluster = new Set([removalStepName, promote.name, rememberFormed.name])
+
+/** Only the suspended operation may change the files of the other members. */
 function forNewMemberOnly(stage: EtcdStage, { add = (step) => [step] }: JoinRules): EtcdStage {
   const limited = (step: EtcdStep): EtcdStep => ({
     ...step,
@@ -77,7 +81,9 @@ function forNewMemberOnly(stage: EtcdStage, { add = (step) => [step] }: JoinRule
         .next({ ...desired, on: new Set([desired.joins ?? '']) }, observed)
         .filter(({ host }) => host === desired.joins),
   })
-  const steps = stage.steps.flatMap((step) => (step === addMember ? add(step) : step.barrier ? step : limited(step)))
+  const steps = stage.steps.flatMap((step) =>
+    step === addMember ? add(step) : forWholeCluster.has(step.name) ? step : limited(step),
+  )
   return { ...stage, steps }
 }
 
