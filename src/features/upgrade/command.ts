@@ -5,13 +5,12 @@ import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import { quorumOf } from '#etcd/quorum.ts'
-import { needsDowngrade } from '#etcd/releases/upgrade-rules.ts'
-import { atLeast, minorSeries, parseVersion, sameSeries } from '#etcd/releases/versions.ts'
+import { atLeast, parseVersion, sameSeries } from '#etcd/releases/versions.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { countWarnings } from '#inventory/rules/all.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { hostsOf } from '#observe/new-nodes.ts'
-import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { flawProblems } from '#preflight/certificates/ca-flaws.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
 import { lockoutProblems } from '#preflight/releases/lockouts.ts'
@@ -38,7 +37,7 @@ import { wasReverted, editRelease, withRelease } from './edit-release.ts'
 import { upgradeProbe } from './probe.ts'
 import { upgrading } from './recorded.ts'
 import { savedSnapshot } from './saved-snapshot.ts'
-import { releaseOf, turned, wayArguments, wayRecorded, wayTo, type UpgradePath } from './upgrade-path.ts'
+import { afterRepair, releaseOf, turned, wayArguments, wayRecorded, wayTo, type UpgradePath } from './upgrade-path.ts'
 import { checkV2Keys, needsEnableV2 } from './v2-keys.ts'
 
 const operationName = 'upgrade'
@@ -155,7 +154,7 @@ async function resumed(
         `to roll back: ${suggest`upgrade ${session.cluster.version}`}`,
       ],
     })
-  if (asked === undefined || asked.version === way.to) return afterRepair(session, recorded, observed)
+  if (asked === undefined || asked.version === way.to) return afterRepair(session.cluster, recorded, observed)
   const other = turned(way, asked, observed)
   if (other !== undefined) return { ...recorded, args: wayArguments(other) }
   throw refusedError({
@@ -167,21 +166,6 @@ async function resumed(
       `finish it first: ${finishCommand(recorded)}`,
       `if a member cannot run the new release: ${suggest`member remove NODE`}, and add it again after the upgrade`,
     ],
-  })
-}
-
-/** A rollback needs a member of the old release: once a repair has removed the last, etcd raises the cluster's version. */
-function afterRepair({ cluster }: Session, recorded: OperationRecord, observed: ObservedState): OperationRecord {
-  const { from, to, downgrade } = wayRecorded(recorded)
-  const isRollback = downgrade === undefined && !atLeast(to, minorSeries(from))
-  const releases = cluster.nodes.map(({ name }) => reached(observed, name)).map((on) => on && releaseOf(cluster, on))
-  if (!isRollback || releases.some((release) => release === undefined || sameSeries(release, to))) return recorded
-  if (needsDowngrade(from, to)) return { ...recorded, args: wayArguments({ from, to, downgrade: 'begun' }) }
-  throw refusedError({
-    code: 'cannot-resume',
-    message: `the rollback to ${to} cannot resume: no member runs etcd ${minorSeries(to)} any more`,
-    tried: 'read the release of each member',
-    next: `end the operation with the release that the members run: ${suggest`upgrade ${from}`}`,
   })
 }
 

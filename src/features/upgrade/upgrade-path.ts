@@ -1,9 +1,11 @@
+import { refusedError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import { needsDowngrade, needsFreshSnapshots } from '#etcd/releases/upgrade-rules.ts'
-import { compareVersions, sameSeries } from '#etcd/releases/versions.ts'
+import { atLeast, compareVersions, minorSeries, sameSeries } from '#etcd/releases/versions.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { pushedVersion } from '#observe/pushed-binaries.ts'
-import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
+import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 
 export interface UpgradePath {
   /** The oldest release that a member runs; for a downgrade, the higher one. */
@@ -41,6 +43,21 @@ export function turned(way: UpgradePath, cluster: Cluster, observed: ObservedSta
   // For the same minor version, the index from the beginning is still right. Otherwise it is read again.
   const { past } = sameSeries(to, way.to) ? way : (wayTo(cluster, observed) ?? {})
   return { from: to === way.from ? way.to : way.from, to, ...(past === undefined ? {} : { past }) }
+}
+
+/** A rollback needs a member of the old release: once a repair has removed the last, etcd raises the cluster's version. */
+export function afterRepair(cluster: Cluster, recorded: OperationRecord, observed: ObservedState): OperationRecord {
+  const { from, to, downgrade } = wayRecorded(recorded)
+  const isRollback = downgrade === undefined && !atLeast(to, minorSeries(from))
+  const releases = cluster.nodes.map(({ name }) => reached(observed, name)).map((on) => on && releaseOf(cluster, on))
+  if (!isRollback || releases.some((release) => release === undefined || sameSeries(release, to))) return recorded
+  if (needsDowngrade(from, to)) return { ...recorded, args: wayArguments({ from, to, downgrade: 'begun' }) }
+  throw refusedError({
+    code: 'cannot-resume',
+    message: `the rollback to ${to} cannot resume: no member runs etcd ${minorSeries(to)} any more`,
+    tried: 'read the release of each member',
+    next: `end the operation with the release that the members run: ${suggest`upgrade ${from}`}`,
+  })
 }
 
 /** The data keeps the previous minor version's format while any member runs it. Only members that answer count. */
