@@ -1,9 +1,17 @@
 import { expect, test } from 'vitest'
 
+import type { OperationRecord } from '#engine/operation.ts'
 import { allWaves } from '#engine/plan.ts'
 import type { EndpointStatus } from '#etcd/etcdctl-output.ts'
 import { awaitStorageVersion, cancelDowngrade, downgradeStage, enableDowngrade } from '#features/upgrade/downgrade.ts'
-import { turned, wayArguments, wayRecorded, wayTo } from '#features/upgrade/upgrade-path.ts'
+import {
+  afterRepair,
+  turned,
+  wayArguments,
+  wayRecorded,
+  wayTo,
+  type UpgradePath,
+} from '#features/upgrade/upgrade-path.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { desiredState } from '../../desired/samples.ts'
 import { cluster, etcd, host, stopped } from '../../observe/samples.ts'
@@ -60,4 +68,36 @@ test('a recorded downgrade can be turned back and forth while both releases run'
   expect(back).toEqual({ from: '3.5.36', to: '3.6.17', downgrade: 'cancelled' })
   expect(turned(back!, lower, members('low low converted'))).toEqual(way)
   expect(turned(way, higher, members('low low low'))).toBeUndefined()
+})
+
+const recordOf = (way: UpgradePath): OperationRecord => ({
+  name: 'upgrade',
+  args: wayArguments(way),
+  finish: 'etcd-deploy upgrade',
+  since: '2026-03-01T12:00:00.000Z',
+  controller: 'anna@laptop',
+  told: [],
+})
+const rollback = { from: '3.6.17', to: '3.5.36' }
+
+test('a rollback becomes a downgrade once a repair has removed the last member of the old release', () => {
+  const resumed = afterRepair(lower, recordOf(rollback), members('high high high'))
+  expect(resumed).toEqual(recordOf({ ...rollback, downgrade: 'begun' }))
+})
+
+test.each<[string, UpgradePath, string]>([
+  ['a rollback with a member of the old release', rollback, 'upgraded low upgraded'],
+  ['a rollback with a member that was not read', rollback, 'upgraded upgraded'],
+  ['a downgrade', { ...rollback, downgrade: 'begun' }, 'high high high'],
+  ['an upgrade', { from: '3.5.36', to: '3.6.17' }, 'low low low'],
+])('%s resumes unchanged', (_, way, words) => {
+  const record = recordOf(way)
+  expect(afterRepair(lower, record, members(words))).toBe(record)
+})
+
+test('a rollback that etcd cannot turn into a downgrade is refused', () => {
+  const record = recordOf({ from: '3.5.36', to: '3.4.40' })
+  expect(() => afterRepair(lower, record, members('low low low'))).toThrow(
+    expect.objectContaining({ code: 'cannot-resume', next: [expect.stringContaining('etcd-deploy upgrade 3.5.36')] }),
+  )
 })
