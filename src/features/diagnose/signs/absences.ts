@@ -1,7 +1,7 @@
 import { hostsOf, type Facts, type Sign } from '../facts.ts'
 import type { HostRecord } from '../recording.ts'
 import { bursts, covers, during, lengthMs, type Burst, type Span } from '../spans.ts'
-import { isRemoval } from '../symptoms/downtimes.ts'
+import { possibleDowntimes } from '../symptoms/downtimes.ts'
 import { vacancies } from '../symptoms/outages.ts'
 
 /** A time in which other members have missed a member whose process was running. */
@@ -27,7 +27,7 @@ export function absencesIn(facts: Facts): Absence[] {
 
 /** The times in which a member has called elections without success, although enough others were running. */
 export function isolationsIn(facts: Facts): Isolation[] {
-  const down = facts.hosts.map((host) => downtimes(facts, host))
+  const down = facts.hosts.map((host) => possibleDowntimes(facts, host))
   const vacant = vacancies(facts)
   return facts.hosts.flatMap(({ name }, index) =>
     bursts(facts.on(name, 'campaign'), 12_000)
@@ -48,7 +48,7 @@ type Isolation = Burst<Sign> & { host: string }
 function absencesOf(facts: Facts, record: HostRecord, isolations: readonly Isolation[]): Absence[] {
   const { name: host } = record
   if (record.gaps.includes('host')) return []
-  const down = new Map(facts.hosts.map((each) => [each.name, downtimes(facts, each)]))
+  const down = new Map(facts.hosts.map((each) => [each.name, possibleDowntimes(facts, each)]))
   const own = facts.all.filter((sign) => sign.host === host && !sign.kind.startsWith('job-'))
   const transfers = facts.withEarlier('transfer')
   const wasReplaced = (sign: Sign): boolean =>
@@ -79,26 +79,4 @@ function absencesOf(facts: Facts, record: HostRecord, isolations: readonly Isola
     )
     return [{ ...span, host, hasLostConnections, missedBy: hostsOf(items), own: isKnown ? meanwhile : undefined }]
   })
-}
-
-/** The times without a ready process. One that was not logged as ended has run until its last line. */
-function downtimes(facts: Facts, { member, events, gaps, completeFromMs }: HostRecord): Span[] {
-  const spans: Span[] = []
-  let [lastMs, downMs]: [number, number | undefined] = [0, undefined]
-  for (const event of events) {
-    const { kind, atMs } = event
-    if (kind === 'stop' || kind === 'exit' || isRemoval(event)) downMs ??= atMs
-    else if (kind === 'start' || kind === 'boot' || kind === 'respawn') downMs ??= lastMs
-    else if (kind === 'ready') {
-      spans.push({ fromMs: downMs ?? 0, toMs: atMs })
-      downMs = undefined
-    }
-    if (kind !== 'other' && !kind.startsWith('job-')) lastMs = atMs
-  }
-  // A sampled log may lack the start.
-  if (downMs !== undefined && downMs < completeFromMs && member === 'serves')
-    spans.push({ fromMs: downMs, toMs: completeFromMs })
-  else if (downMs !== undefined || member === 'stopped' || gaps.includes('host'))
-    spans.push({ fromMs: downMs ?? lastMs, toMs: facts.now.toMs })
-  return spans
 }

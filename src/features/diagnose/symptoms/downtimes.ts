@@ -46,6 +46,31 @@ export function downtimesOf(facts: Facts, record: HostRecord): Downtime[] {
     .map((each) => ({ ...each, host, isOurs: isOurs(facts, each) }))
 }
 
+/**
+ * The times in which the member may have had no ready process. Unlike `downtimesOf`, it assumes the worst: a process
+ * without a logged end has ended with its last line, and a host that was not read is down.
+ */
+export function possibleDowntimes(facts: Facts, { member, events, gaps, completeFromMs }: HostRecord): Span[] {
+  const spans: Span[] = []
+  let [lastMs, downMs]: [number, number | undefined] = [0, undefined]
+  for (const event of events) {
+    const { kind, atMs } = event
+    if (kind === 'stop' || kind === 'exit' || isRemoval(event)) downMs ??= atMs
+    else if (kind === 'start' || kind === 'boot' || kind === 'respawn') downMs ??= lastMs
+    else if (kind === 'ready') {
+      spans.push({ fromMs: downMs ?? 0, toMs: atMs })
+      downMs = undefined
+    }
+    if (kind !== 'other' && !kind.startsWith('job-')) lastMs = atMs
+  }
+  // A sampled log may lack the start.
+  if (downMs !== undefined && downMs < completeFromMs && member === 'serves')
+    spans.push({ fromMs: downMs, toMs: completeFromMs })
+  else if (downMs !== undefined || member === 'stopped' || gaps.includes('host'))
+    spans.push({ fromMs: downMs ?? lastMs, toMs: facts.now.toMs })
+  return spans
+}
+
 /** A member that learns of its own removal ends, and logs no stop. */
 export function isRemoval({ error }: LogEvent): boolean {
   return error === 'permanently removed from the cluster'
