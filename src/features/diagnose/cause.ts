@@ -14,7 +14,8 @@ export interface Cause {
   /** It can raise the alarm NOSPACE. */
   fillsQuota?: true
   find(facts: Facts): Suspect[]
-  next(): string[]
+  /** `span`: the time of its worst occurrence. */
+  next(span: Span): string[]
 }
 
 /** One occurrence of a cause. */

@@ -123,7 +123,7 @@ function findingOf(
   const texts = {
     message: outage + message,
     evidence: evidence.filter((line) => typeof line === 'string'),
-    next: [...(worst.next ?? []), ...cause.next()],
+    next: [...(worst.next ?? []), ...cause.next(span)],
   }
   return [{ code: cause.finding, hosts, certainty, ...times, grave, effects, ...texts }]
 }

@@ -1,6 +1,8 @@
+import { suggest } from '#base/suggest.ts'
 import { timeText } from '#etcd/moment.ts'
 import { countText, durationText } from '#ui/units.ts'
 import type { Effects } from './model.ts'
+import type { Span } from './spans.ts'
 
 export function msText(ms: number): string {
   return ms < 1000 ? `${Math.ceil(ms)} ms` : durationText(ms)
@@ -24,6 +26,11 @@ export function listText(items: readonly string[]): string {
 
 export function clockText(timeMs: number): string {
   return timeText(timeMs).slice(11, 19)
+}
+
+/** The command that prints the logs from a minute before this time. Uses UTC, as the hosts may have other zones. */
+export function logsCommand({ fromMs }: Span): string {
+  return suggest`logs --since ${new Date(fromMs - 60_000).toISOString().slice(0, 19)}Z`
 }
 
 export function belowText(prefix: string | undefined): string {

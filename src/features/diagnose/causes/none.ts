@@ -4,6 +4,7 @@ import { hostsOf } from '../facts.ts'
 import { during } from '../spans.ts'
 import { harmIn } from '../symptoms/harm.ts'
 import { frequentBursts, unusualWarnings, warningLines, warningText } from '../symptoms/warnings.ts'
+import { logsCommand } from '../wording.ts'
 
 /** Every incident is a suspect of this kind, which any other cause replaces. */
 export const noCause: Cause = {
@@ -18,8 +19,8 @@ export const noCause: Cause = {
       return { span, hosts: [], certainty: 'possible', message: 'no cause found', evidence }
     })
   },
-  next: () => [
-    `read the logs of that time: ${suggest`logs --since TIME`}`,
+  next: (span) => [
+    `read the logs of that time: ${logsCommand(span)}`,
     `processors, memory and packet loss can only be measured while it lasts: ${suggest`diagnose`}`,
   ],
 }
@@ -37,5 +38,5 @@ export const unexplainedWarning: Cause = {
       message: `etcd logged ${warningText(span.items[0] ?? {})}, and no rule explains it`,
       evidence: warningLines(span.items),
     })),
-  next: () => [`read the whole lines: ${suggest`logs --since TIME`}`],
+  next: (span) => [`read the whole lines: ${logsCommand(span)}`],
 }

@@ -6,6 +6,7 @@ import { causes } from '#features/diagnose/causes/all.ts'
 import { conclude, exitCodeOf } from '#features/diagnose/conclude.ts'
 import type { HostRecord } from '#features/diagnose/recording.ts'
 import { diagnosisText } from '#features/diagnose/text.ts'
+import { sinceArguments } from '#features/exec/logs/since.ts'
 import { noColors } from '#ui/colors.ts'
 import { found, recorded } from './recorded.ts'
 import { everywhere, withLog, type Line } from './with-log.ts'
@@ -43,6 +44,18 @@ test('the manual lists the code of each finding', () => {
   const page = readFileSync(new URL('../../../../docs/diagnose.md', import.meta.url), 'utf8')
   const codes = causes.map(({ finding }) => finding)
   expect(new Set(page.match(/(?<=^- `)[a-z-]+(?=`:)/gm))).toEqual(new Set(codes))
+})
+
+// oxfmt-ignore
+test.each<[string, Line[]]>([
+  ['no-cause-found', election],
+  ['member-crashed', [[1, 101, 'exit', { name: 'FAILURE' }], [1, 102, 'start'], [1, 103, 'ready']]],
+  ['unexplained-warning', Array.from({ length: 60 }, (_, at) => [1, 101 + at, 'warning', { level: 'warn', message: 'odd', count: 10 }])],
+])('the advice for %s reads the logs from a minute earlier', async (code, lines) => {
+  const recording = await withLog(lines)
+  const { next = [] } = conclude(recording).findings.find((each) => each.code === code) ?? {}
+  const [, since = ''] = /etcd-deploy logs --since (\S+)$/m.exec(next.join('\n')) ?? []
+  expect(sinceArguments(since, 0).journalctl).toBe(`@${Math.floor(recording.sinceMs / 1000) + 41}`)
 })
 
 test('a cause that returns is one finding', async () => {

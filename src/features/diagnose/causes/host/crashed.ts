@@ -6,13 +6,13 @@ import type { HostRecord } from '../../recording.ts'
 import { bursts, during, overlaps } from '../../spans.ts'
 import { untilBack } from '../../symptoms/downtimes.ts'
 import { warningLines } from '../../symptoms/warnings.ts'
-import { clockText } from '../../wording.ts'
+import { clockText, logsCommand } from '../../wording.ts'
 
 export const memberCrashed: Cause = {
   finding: 'member-crashed',
   victimOf: ['out-of-memory', 'disk-full', 'file-limit'],
   find: (facts) => facts.hosts.flatMap((host) => [...exits(facts, host.name), ...resets(facts, host)]),
-  next: () => [`read its last lines before that time: ${suggest`logs --since TIME`}`],
+  next: (span) => [`read its last lines before that time: ${logsCommand(span)}`],
 }
 
 function exits(facts: Facts, name: string): Suspect[] {
