@@ -3,6 +3,7 @@ import { arch, cpus, release as kernel, tmpdir, totalmem } from 'node:os'
 import { join } from 'node:path'
 
 import { programNow } from '../test/gate/where-run.ts'
+import { buildReleasedProgram, releasedCommits } from '../test/instruments/released-program.ts'
 import { labUp } from '../test/lab/lab.ts'
 import { printError } from '../test/lab/print-error.ts'
 import { largeText } from './large/report.ts'
@@ -29,14 +30,16 @@ try {
 async function bench(options: Options): Promise<void> {
   const say = (line: string): void => void process.stderr.write(`${line}\n`)
   const folder = await mkdtemp(join(tmpdir(), 'etcd-bench-'))
+  const last = releasedCommits.at(-1)
+  const released = last && options.peers.includes('released') ? await buildReleasedProgram(last) : undefined
   try {
     const isSmall = options.only.some((part) => !largeWorks.some((work) => work === part))
-    const isPython = isSmall && options.peers.some((peer) => !peer.startsWith('shell'))
+    const isPython = isSmall && options.peers.some((peer) => !peer.startsWith('shell') && peer !== 'released')
     const { bin, versions } = isPython ? await installPeers() : { bin: '', versions: {} }
     await labUp({ hosts: options.only.includes('five') ? 5 : 3, say })
     const release = await unpackRelease(folder)
     const { rounds, only } = options
-    const run: Bench = { rounds, release, bin, folder, say }
+    const run: Bench = { rounds, release, bin, released: released?.program, folder, say }
     const measured: Measured[] = []
     for (const situation of situationsOf(options)) measured.push(...(await measureSituation(situation, run)))
     const steps: Steps[] = []
@@ -61,6 +64,7 @@ async function bench(options: Options): Promise<void> {
       if (options.publishes) await publish({ large })
     }
   } finally {
+    released?.remove()
     await rm(folder, { recursive: true, force: true })
   }
 }

@@ -20,7 +20,8 @@ export const parts = [
 ] as const
 export type Part = (typeof parts)[number]
 
-export const peers = ['shell', 'shell packed', 'ansible', 'mitogen', 'pyinfra'] as const
+/** `released` is the last release of etcd-deploy. */
+export const peers = ['shell', 'shell packed', 'ansible', 'mitogen', 'pyinfra', 'released'] as const
 export type Peer = (typeof peers)[number]
 
 export interface Options {
@@ -35,8 +36,9 @@ export interface Options {
 
 export const usage = `npm run bench -- [--rounds 5] [--only ${parts.join()}] [--rtt 0,100] [--peers ${peers.join()}]
   [--mb 100,1000] [--links ${linkNames.join()}] [--publish]
-Without options all but thin and mitogen run, and the results are also written to docs/speed.md and bench/.
+Without options all but thin, mitogen and released run, and the results are also written to docs/speed.md and bench/.
 --mb and --links are for ${largeWorks.join()}, which get at most three rounds.
+The peer released is the last release of etcd-deploy, and also does that work.
 With --publish, the rows of these replace their earlier results there.`
 
 export function benchOptions(args: string[]): Options {
@@ -46,7 +48,7 @@ export function benchOptions(args: string[]): Options {
       rounds: { type: 'string', default: '5' },
       only: { type: 'string', default: parts.filter((part) => part !== 'thin').join() },
       rtt: { type: 'string', default: '0,100' },
-      peers: { type: 'string', default: peers.filter((peer) => peer !== 'mitogen').join() },
+      peers: { type: 'string', default: peers.filter((peer) => peer !== 'mitogen' && peer !== 'released').join() },
       mb: { type: 'string', default: '100,1000' },
       links: { type: 'string', default: linkNames.join() },
       publish: { type: 'boolean', default: args.length === 0 },

@@ -14,6 +14,8 @@ export interface Site {
   release: Release
   /** The programs of the tools that are written in Python. */
   bin: string
+  /** The program of the last release, if that is a peer. */
+  released?: string | undefined
 }
 
 export const inventoryName = 'inventory.mjs'

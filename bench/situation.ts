@@ -38,6 +38,7 @@ export interface Bench {
   rounds: number
   release: Release
   bin: string
+  released?: string | undefined
   folder: string
   say(line: string): void
 }

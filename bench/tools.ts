@@ -13,6 +13,7 @@ export type Tool = 'etcd-deploy' | Peer
 /** Returns undefined if the tool has no such command. */
 export function commandFor(tool: Tool, work: Work, site: Site): Command | undefined {
   if (tool === 'etcd-deploy') return ownCommand(ownArguments[work], site)
+  if (tool === 'released') return ownCommand(ownArguments[work], { ...site, program: site.released })
   if (work === 'shared noop') return undefined
   if (work === 'status' && tool !== 'shell') return undefined
   // Compressed or not, the other work is the same.
@@ -36,10 +37,12 @@ const scripts: Partial<Record<Peer, string>> = { 'shell packed': 'shell', mitoge
 /** `names` are inventories in the directory of the site. */
 export function ownCommand(
   args: readonly string[],
-  { folder }: Pick<Site, 'folder'>,
+  {
+    folder,
+    program = resolve(import.meta.dirname, '../bin/etcd-deploy.js'),
+  }: { folder: string; program?: string | undefined },
   names = [inventoryName],
 ): Command {
-  const program = resolve(import.meta.dirname, '../bin/etcd-deploy.js')
   const files = names.map((name) => join(folder, name))
   return { args: [process.execPath, program, ...args, ...files], env: { XDG_STATE_HOME: join(folder, 'state') } }
 }

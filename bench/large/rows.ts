@@ -24,6 +24,7 @@ export interface LargeRow {
   load: number
   own: Cell
   byHand: Cell
+  released?: Cell
 }
 
 export interface Cell {

@@ -24,10 +24,8 @@ export interface LargeCase {
 
 const links: Record<LinkName, Link> = { local: { rttMs: 0 }, vpn: { rttMs: 50, uplinkMbit: 20, downlinkMbit: 20 } }
 
-const tools = ['own', 'byHand'] as const
-
 interface Sample {
-  tool: (typeof tools)[number]
+  tool: 'own' | 'byHand' | 'released'
   name: RowName
   seconds: number
   cpuSeconds: number
@@ -47,6 +45,7 @@ export async function measureLarge(about: LargeCase, bench: Bench): Promise<Omit
   const wanted = largeWorks.filter((work) =>
     work === 'restore' ? needsHosts : works.includes(work) && (work !== 'inspect' || link === 'local'),
   )
+  const tools: Sample['tool'][] = bench.released === undefined ? ['own', 'byHand'] : ['own', 'byHand', 'released']
   const samples: Sample[] = []
   try {
     for (let round = 1; round <= rounds; round++)
@@ -68,7 +67,8 @@ export async function measureLarge(about: LargeCase, bench: Bench): Promise<Omit
     if (same.length === 0) return []
     const of = (tool: Sample['tool']): Cell => cellOf(same.filter((sample) => sample.tool === tool))
     const load = median(same.map((sample) => sample.load))
-    return [{ name, megabytes, link, rounds, load, own: of('own'), byHand: of('byHand') }]
+    const released = tools.includes('released') && { released: of('released') }
+    return [{ name, megabytes, link, rounds, load, own: of('own'), byHand: of('byHand'), ...released }]
   })
 }
 
@@ -123,7 +123,7 @@ function commandOf({ tool, work, site, snapshot, link }: Turn): Command {
     inspect: ['snapshot', 'status', file],
     recover: ['recover', '--gone', 'node2,node3', '--yes', ...inventory],
   }
-  return ownCommand(words[work], site, [])
+  return ownCommand(words[work], { folder, program: tool === 'released' ? site.released : undefined }, [])
 }
 
 const byHand = join(import.meta.dirname, '../peers/by-hand.sh')

@@ -21,7 +21,7 @@ test('the index lists every guide', () => {
   const index = 'docs/README.md'
   const listed = [index, ...linksOf(index).map(({ text }) => pathOf(index, text))]
   const others = pages.filter((page) => dirname(page) === 'docs' && !listed.includes(page))
-  expect(others).toEqual(['docs/recovery-states.md'])
+  expect(others).toEqual([])
 })
 
 test('each page and heading that the program names exists', () => {
