@@ -56,7 +56,7 @@ export function outdatedOf({ base, agreed }: Position, written: WrittenInventory
  */
 export type Conduct = 'applied' | 'update first' | 'own'
 
-/** The table in docs/shared-state.md. `unfinished` is the name of the operation that has a record. */
+/** The rules in docs/shared-state.md. `unfinished` is the name of the operation that has a record. */
 export function conductOf(command: string | undefined, difference: Difference, unfinished?: string): Conduct {
   if (difference === 'unknown') return 'own'
   if (command === undefined) return 'applied'
