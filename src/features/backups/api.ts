@@ -1,5 +1,5 @@
 /** What other features may import from this one. */
-export { backUpAfterRestore, type RestoredBy } from './after-restore.ts'
+export { backUpAfterDowngrade, backUpAfterRestore, type RestoredBy } from './first-backup.ts'
 export type { BackupsStatus } from './status/ages.ts'
 export { hashDatabase, testBeforeRestore, testRestore, type Tested } from './stored/test-restore.ts'
 export { checkBackupSpace } from './stored/backup-space.ts'

@@ -6,6 +6,7 @@ import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import { atLeast, parseVersion, sameSeries } from '#etcd/releases/versions.ts'
+import { backUpAfterDowngrade } from '#features/backups/api.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { countWarnings } from '#inventory/rules/all.ts'
 import { observeHosts } from '#observe/hosts.ts'
@@ -205,7 +206,10 @@ function planOf(
       const message = `${cluster.file} does not have the new release yet`
       return { cluster, ...(!isEdited && { open: { message, next: 'edit it, then run:' } }) }
     },
-    report: async ({ emit }) => emit({ type: 'note', message: `every member runs etcd ${way.to}` }),
+    report: async (now) => {
+      now.emit({ type: 'note', message: `every member runs etcd ${way.to}` })
+      if (way.downgrade === 'begun') await backUpAfterDowngrade(now)
+    },
   }
 }
 

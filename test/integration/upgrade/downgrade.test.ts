@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 
 import { initialSettings } from '#features/cluster/init/settings.ts'
+import type { Inventory } from '#inventory/define.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { startReleaseServer, type ReleaseServer } from '../../lab/releases/server.ts'
 import { leadership } from '../support/cluster.ts'
@@ -24,8 +25,13 @@ beforeAll(async () => {
 afterEach(() => site.remove())
 afterAll(() => server.close())
 
-async function begunWith(version: string, nodes = hosts): Promise<void> {
-  site = await newCluster(nodes, { version, settings: initialSettings(version), binaries: { mirror: server.mirror } })
+async function begunWith(version: string, nodes = hosts, more: Partial<Inventory> = {}): Promise<void> {
+  site = await newCluster(nodes, {
+    version,
+    settings: initialSettings(version),
+    binaries: { mirror: server.mirror },
+    ...more,
+  })
 }
 
 async function refusalOf(...args: string[]): Promise<string> {
@@ -57,6 +63,15 @@ test.skipIf(isReleaseRun)('a serving cluster goes from 3.7 to 3.6 and at once to
   expect(await environmentOn('node2')).toMatch(/EXPERIMENTAL_COMPACT_HASH_CHECK_ENABLED=.?true/)
   for (const command of ['status', 'plan', 'up'])
     expect(await site.run(command)).toMatchObject({ code: 0, stdout: expect.stringContaining('fixed in 3.5.33') })
+})
+
+test('the newest backup can be restored right after a downgrade', long, async () => {
+  await begunWith('3.7.4', ['node1'], { backup: { every: '6h' } })
+  await hostOutput('node1', 'etcdctl put kept yes')
+  await expectDone(site.run(['backup', 'now']))
+  await expectDone(site.run(['upgrade', '3.6.17', '--yes', '--allow-downtime']))
+  await expectDone(site.run(['snapshot', 'restore', '--replace', '--latest', '--yes']))
+  expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('yes\n')
 })
 
 const cancelled = cases([{ from: '3.6.17', to: '3.5.30' }], [{ from: '3.7.4', to: '3.6.17' }])

@@ -109,9 +109,11 @@ export const clusterMoves: readonly Move[] = [
   {
     name: 'change the release',
     commands: { upgrade: 30 },
-    play(turn) {
+    async play(turn) {
       const version = turn.pick(releases.filter((each) => each !== turn.model.inventory.version))
-      return turn.reach(['upgrade', version], { result: (inventory) => (inventory.version = version) })
+      const run = await turn.reach(['upgrade', version], { result: (inventory) => (inventory.version = version) })
+      // A fault after the end of a downgrade prevents its backup.
+      if (eventsOf(run, 'record-removed').length === 0) await turn.reach(['backup', 'now', '--on', turn.member])
     },
   },
   {

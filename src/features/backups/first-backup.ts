@@ -4,6 +4,7 @@ import { DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { connectedHosts, saveJournal } from '#features/journal/api.ts'
 import type { RestoreRequest } from '#features/past/api.ts'
+import type { NodeName } from '#inventory/model.ts'
 import type { Session } from '#session/session.ts'
 import { saveOn } from './now.ts'
 
@@ -15,20 +16,33 @@ export interface RestoredBy {
 
 /**
  * Saves the first backup of a restored cluster. Until then, its journal continues no backup, and the loss of all hosts
- * would lose every write since the restore. The cluster is complete, so a failure or Ctrl-C is only a warning.
+ * would lose every write since the restore.
  */
-export async function backUpAfterRestore(session: Session, { request, from = '' }: RestoredBy): Promise<void> {
-  const { cluster, emit, signal } = session
-  // Use the first host, because its journal job is the first to run.
-  const host = cluster.nodes[0]?.name
-  if (cluster.backup === undefined || host === undefined) return
+export function backUpAfterRestore(session: Session, { request, from = '' }: RestoredBy): Promise<void> {
   const sourceTime = /\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ/.exec(basename(from)) ?? []
-  try {
+  return saveOrWarn(session, 'the restored cluster may have no backup or copy yet', async (host) => {
     // A host without a backup begins its journal at the present revision. After the backup, that would leave revisions
     // that only the first host saves, and its loss would make all later journals useless.
     const others = connectedHosts(session).filter((name) => name !== host)
     await saveJournal(session, others)
     await saveOn(session, host, [request, ...sourceTime].join(' '))
+  })
+}
+
+/** etcd cannot read the backups of a higher minor version, and so cannot use the journal that continues them. */
+export function backUpAfterDowngrade(session: Session): Promise<void> {
+  const risk = `there may be no backup yet that etcd ${session.cluster.version} can restore`
+  return saveOrWarn(session, risk, (host) => saveOn(session, host))
+}
+
+/** The cluster is complete, so a failure or Ctrl-C is only a warning. */
+async function saveOrWarn(session: Session, risk: string, save: (host: NodeName) => Promise<unknown>): Promise<void> {
+  const { cluster, emit, signal } = session
+  // Use the first host, because its journal job is the first to run.
+  const host = cluster.nodes[0]?.name
+  if (cluster.backup === undefined || host === undefined) return
+  try {
+    await save(host)
   } catch (error) {
     if (!signal.aborted && !(error instanceof DeployError)) throw error
     const { message, answered, next } = error instanceof DeployError && !signal.aborted ? error : interrupted()
@@ -36,7 +50,7 @@ export async function backUpAfterRestore(session: Session, { request, from = '' 
       type: 'warning',
       code: 'backup-failed',
       host,
-      message: `the restored cluster may have no backup or copy yet: ${message}${answered ? `: ${answered}` : ''}`,
+      message: `${risk}: ${message}${answered ? `: ${answered}` : ''}`,
       next: [...next, `then save a backup: ${suggest`backup now`}`],
     })
   }
