@@ -25,7 +25,7 @@ beforeAll(async () => {
 afterEach(() => site.remove())
 afterAll(() => server.close())
 
-async function begunWith(version: string, nodes = hosts, more: Partial<Inventory> = {}): Promise<void> {
+async function begunWith(version: string, nodes = hosts, more: Pick<Inventory, 'backup'> = {}): Promise<void> {
   site = await newCluster(nodes, {
     version,
     settings: initialSettings(version),
