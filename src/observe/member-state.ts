@@ -1,11 +1,12 @@
-import { HostSilent } from '#base/errors.ts'
+import { DeployError, HostSilent } from '#base/errors.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
+import { isLoopback } from '#inventory/network/urls.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { copiedFrom } from './data/copied-data.ts'
 import { lacksData } from './data/member-data.ts'
 import { isHealthy, mayBeMember, memberList, memberOfNode, nameOf } from './members.ts'
 import { hasPeerConnection } from './network/peer-connections.ts'
-import { reached, type ObservedState } from './state.ts'
+import { reached, reachedHosts, type ObservedState } from './state.ts'
 
 export interface MemberState {
   kind:
@@ -60,6 +61,10 @@ export function hasLostData(cluster: Cluster, name: NodeName, observed: Observed
  */
 export function mayBeLost(cluster: Cluster, name: NodeName, observed: ObservedState): boolean {
   const found = observed.hosts.get(name)
-  const isSilent = found?.kind === 'unreachable' && found.error instanceof HostSilent
+  if (found?.kind !== 'unreachable') return false
+  // At a forwarded port, it is the controller that refuses. If all ports do, the forwarder is down.
+  const isForwarded = cluster.nodes.some((node) => node.name === name && isLoopback(node.ssh.host))
+  const isRefused = found.error instanceof DeployError && found.error.code === 'ssh-refused'
+  const isSilent = found.error instanceof HostSilent || (isForwarded && isRefused && reachedHosts(observed).length > 0)
   return isSilent && !hasPeerConnection(observed, memberOfNode(cluster, name, observed)?.peerUrls ?? [])
 }

@@ -1,4 +1,3 @@
-import { HostSilent } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { RemovedMember } from '#desired/state.ts'
 import type { Node, NodeName } from '#inventory/model.ts'
@@ -19,19 +18,23 @@ export async function pendingCleanup({ cluster, state }: LocalCluster, name: Nod
   )
 }
 
-/** A host that does not answer is given up only if the command names its address. Returns false otherwise. */
-export async function forgetSilentHost(session: Session, word: string): Promise<boolean> {
+/**
+ * A host is given up only if the command names its address. Returns false otherwise. Any failure counts, because the
+ * address of a dead host may lead to another machine by now.
+ */
+export async function forgetUnreachableHost(session: Session, word: string): Promise<boolean> {
   const left = await pendingCleanup(session, word)
   const connection = session.connections.get(left?.node.name ?? '')
-  const isSilent = connection?.kind === 'unreachable' && connection.error instanceof HostSilent
-  if (left?.node.peer.address !== word || !isSilent) return false
+  if (left?.node.peer.address !== word || connection?.kind !== 'unreachable') return false
+  // If no login works, the cause is on the controller.
+  if ([...session.connections.values()].every(({ kind }) => kind !== 'connected')) return false
   // The host of a removal or replacement that is under way is still needed.
   const records = withSuspended(await session.state.record.read())
   if (records.some(({ args }) => args['id'] === left.memberId)) return false
   await removePendingCleanup(session, left.node.name)
   session.emit({
     type: 'warning',
-    message: `${word} does not answer, and is no longer recorded; if it ever returns, ${cleanupRisk}`,
+    message: `${word} is no longer recorded, as it cannot be reached (${connection.error.message}); if it ever returns, ${cleanupRisk}`,
     next: byHand(clusterOn(session.cluster, left.node), 'in that case, as root there:'),
   })
   return true

@@ -37,7 +37,7 @@ import { amongMembers } from '#session/without-new-nodes.ts'
 import { confirmLeaving } from './clients.ts'
 import {
   addPendingCleanup,
-  forgetSilentHost,
+  forgetUnreachableHost,
   pendingCleanup,
   removePendingCleanup,
   reportCleanup,
@@ -45,7 +45,7 @@ import {
 import { removing } from './removal-checks.ts'
 import { goneNamed, goneTarget, removeGone } from './remove-gone.ts'
 import { isAbout, leaverNamed, leaverRecorded } from './removed-member.ts'
-import { leavingNodes, replacedArgument, replacedRecord, withNodes } from './suspended.ts'
+import { isListed, leavingNodes, replacedArgument, replacedRecord, withNodes } from './suspended.ts'
 
 const operationName = 'member remove'
 
@@ -56,13 +56,12 @@ export function memberRemove(word: string, options: OperationOptions): Promise<E
     const gone = await goneNamed(local, word)
     if (gone !== undefined) return goneTarget(cluster, gone)
     const node = (await recordedTarget(local, word)).target?.node
-    const isListed =
-      node === undefined || cluster.nodes.some(({ name, ssh }) => name === node.name || ssh.host === node.ssh.host)
-    const more = [...leavingNodes(cluster, await local.state.record.read()), ...(isListed ? [] : [node])]
+    const unlisted = node === undefined || isListed(cluster.nodes, node) ? [] : [node]
+    const more = [...leavingNodes(cluster, await local.state.record.read()), ...unlisted]
     return new Map([...(await reachedAmid(local)), ...more.map(({ name, ssh }) => [name, [ssh]] as const)])
   }
   const work = async (whole: Session): Promise<ExitCode> => {
-    if (options.abort !== true && ((await removeGone(whole, word)) || (await forgetSilentHost(whole, word))))
+    if (options.abort !== true && ((await removeGone(whole, word)) || (await forgetUnreachableHost(whole, word))))
       return exitCode.done
     const session = await duringAdoption(whole)
     const { cluster } = session

@@ -106,7 +106,12 @@ export function leavingNodes({ nodes }: Cluster, record: OperationRecord | undef
   return withSuspended(record)
     .filter(({ name, claimed }) => name === 'member remove' && claimed !== true)
     .flatMap((removal) => leaverRecorded(removal)?.node ?? [])
-    .filter((node) => !nodes.some(({ name, ssh }) => name === node.name || ssh.host === node.ssh.host))
+    .filter((node) => !isListed(nodes, node))
+}
+
+/** Whether a node has its name or its host. Behind forwarded ports, all hosts have the same SSH address. */
+export function isListed(nodes: readonly Node[], node: Node): boolean {
+  return nodes.some(({ name, ssh }) => name === node.name || (ssh.host === node.ssh.host && ssh.port === node.ssh.port))
 }
 
 export function withNodes(session: Session, more: readonly Node[]): Session {

@@ -135,6 +135,16 @@ test('a run that only forgets a dead host ends with "Done"', async () => {
   expect(stdout + stderr).not.toContain('Nothing to change')
 })
 
+test('forgets a dead host by its address, also if all hosts are behind forwarded ports', async () => {
+  await writeInventory(three.replaceAll(/(\d)' \}/g, "$1', ssh: { host: '127.0.0.1', port: 220$1 } }"))
+  const host = fake.hosts.get('node3') ?? expect.fail()
+  host.answers = false
+  expect((await remove('node3')).code).toBe(0)
+  expect(await pendingCleanups()).toEqual(['node3'])
+  const { code, told } = await remove('10.0.0.3')
+  expect([code, await pendingCleanups()], told).toEqual([0, []])
+})
+
 const interruptedChanges = ['node1: write operation.json', 'node1: remove node3', ...clearing, 'node1: write etcdctl']
 
 test.each(interruptedChanges)('the same command finishes after an interruption before "%s"', async (last) => {
