@@ -8,7 +8,7 @@ import {
   memberUses,
   validity,
 } from '#observe/member-certificates.ts'
-import { reached } from '#observe/state.ts'
+import { reached, reachedHosts } from '#observe/state.ts'
 import type { Certificate } from '#pki/certificate.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { StatusFacts, StatusSection, StatusWarning } from '#session/status-section.ts'
@@ -34,7 +34,12 @@ export const certificatesSection: StatusSection<Json, PkiStore | undefined> = {
   read: async (_, pki) => pki,
   evaluate: (facts, pki) => ({
     json: { certificatesDue: dueCertificates(facts) },
-    warnings: [...unexpectedCertificates(facts), ...rejectedWarnings(facts), ...unrecordedWarnings(facts, pki)],
+    warnings: [
+      ...unexpectedCertificates(facts),
+      ...rejectedWarnings(facts),
+      ...unrecordedWarnings(facts, pki),
+      ...keylessWarnings(facts, pki),
+    ],
   }),
   needsAttention: ({ certificatesDue }) => certificatesDue.length > 0,
   lines: dueLines,
@@ -79,6 +84,14 @@ function unexpectedCertificates(facts: StatusFacts): StatusWarning[] {
     const next = ['etcd reads the file at every handshake, so check whether another program uses the port']
     return [{ host, message, next }]
   })
+}
+
+/** After an adoption without the key of the CA, nothing else would tell of it until the certificates are due. */
+function keylessWarnings({ cluster, observed }: StatusFacts, pki: PkiStore | undefined): StatusWarning[] {
+  if (pki === undefined || pki.canIssue || cluster.pki.signer !== undefined) return []
+  if (reachedHosts(observed).some(([, on]) => on.operation !== undefined)) return []
+  const message = 'pki/ lacks the key of the CA, so members get no new certificates'
+  return [{ host: undefined, message, next: [`replace the CA: ${suggest`rotate-certs --ca`}`] }]
 }
 
 function rejectedWarnings({ rejected = [] }: StatusFacts): StatusWarning[] {

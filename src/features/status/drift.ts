@@ -9,7 +9,7 @@ import type { EtcdProvider } from '#session/stages/etcd-provider.ts'
 /** The changes that `up` would make on the reachable hosts. */
 export type ObservedDrift =
   | { kind: 'seen'; changes: DriftChange[]; refused: DeployError[] }
-  | { kind: 'not-seen'; why: string }
+  | { kind: 'not-seen'; why: string; cause?: DeployError | undefined }
 
 type DriftChange = Pick<EtcdChange, 'host' | 'what' | 'why' | 'takesDown'>
 
@@ -33,7 +33,7 @@ export async function observeDrift(
   } catch (error) {
     const problems = problemsOf(error)
     // Without pki/, the desired certificates are unknown.
-    if (!hasPki) return { kind: 'not-seen', why: problems[0]?.message ?? '' }
+    if (!hasPki) return { kind: 'not-seen', why: problems[0]?.message ?? '', cause: problems[0] }
     return { kind: 'seen', changes: [], refused: problems }
   }
   if (desired === undefined) return { kind: 'not-seen', why: 'the desired state could not be computed' }

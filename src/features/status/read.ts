@@ -94,7 +94,11 @@ export async function readStatus(
     .map(({ error }) => error)
   const ofEnded = ended.flatMap((member) => endedWarnings(cluster, member, endedStates?.get(member), asked))
   const local = hasEndedElsewhere(observed, operation) ? undefined : operation
-  const allWarnings = [...ofPki, ...warnings.map(warningOf), ...ofEnded]
+  const allWarnings = [
+    ...(ofPki.length > 0 ? ofPki : missingPkiWarnings(drift)),
+    ...warnings.map(warningOf),
+    ...ofEnded,
+  ]
   return {
     cluster,
     observed,
@@ -116,6 +120,13 @@ export async function readStatus(
     ],
     now: new Date(),
   }
+}
+
+/** A controller that only watches needs no `pki/`, so this leaves the exit code alone. */
+function missingPkiWarnings(drift: ObservedDrift): StatusWarning[] {
+  if (drift.kind !== 'not-seen' || drift.cause?.code !== 'pki-missing') return []
+  const { code, next } = drift.cause
+  return [{ host: undefined, code, message: 'this controller has no pki/, so it cannot renew certificates', next }]
 }
 
 /** Checks the hosts as part of the unfinished operation. Otherwise its refusal of other commands would count as drift. */

@@ -108,6 +108,7 @@ test('without pki/, a new CA needs consent, and a killed run resumes while the o
   })
   expect(run.code, eventText(run)).toBe(0)
   expect((await storeOf(blank)).trusted).toHaveLength(3)
+  expect((await blank.run('status')).stdout).toContain('pki/ lacks the key of the CA')
   await expectAccepted(hosts, app)
   await expectRefused(hosts, left)
 })

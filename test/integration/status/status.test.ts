@@ -164,6 +164,7 @@ describe('a cluster', () => {
       )
       expect(status.members.map(({ links }) => links)).toEqual([null, null, null])
       expect(status.drift.notSeen).toMatch(/pki/)
+      expect(status.warnings.find(({ code }) => code === 'pki-missing')?.next.join()).toContain('adopt --convert')
       expect(status.exitCode).toBe(0)
     } finally {
       renameSync(`${site.pki}-away`, site.pki)
