@@ -21,7 +21,9 @@ const untilStarted = 'for _ in $(seq 50); do systemctl list-jobs | grep -q servi
 
 /** Expects that a blackout changes no file on the hosts and in the directory of the controller. */
 export async function expectAllSaved(site: Site, hosts: readonly NodeName[]): Promise<void> {
-  const changed = await changedByBlackout(site.folder, hosts)
+  // A timer may run the job of the backup journal at any time, also right after the boot.
+  const all = await changedByBlackout(site.folder, hosts, ['/var/backups/*/journal/.work'])
+  const changed = all.filter((line) => !/^\+ .* \/var\/backups\/\S+\/journal\b/.test(line))
   expect(changed, `files before (-) and after (+) the power cut:\n${changed.join('\n')}\n`).toEqual([])
 }
 
