@@ -180,6 +180,6 @@ function noteCopies({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>, moves:
   const disable = `systemctl disable --now ${cluster.service.name}`
   emit({
     type: 'note',
-    message: `if the new host is a copy of the old one (${left.join(', ')}), the old one must not start the member again; there, as root: ${disable}`,
+    message: `if you have copied the machine, the original (${left.join(', ')}) must not start the member again; there, as root: ${disable}`,
   })
 }
