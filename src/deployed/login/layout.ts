@@ -17,8 +17,9 @@ export function loginLayoutOf({ service }: Pick<Cluster, 'service'>): LoginLayou
   return { dir, program: `${dir}/etcdctl-as-root`, password: `${dir}/password`, previous: `${dir}/password.previous` }
 }
 
+/** Until the last stage of `tls enable`, the hosts' etcdctl speaks http. */
 export function logsInByCertificate({ tls }: Pick<Cluster, 'tls'>): boolean {
-  return tls.mode === 'mutual' && tls.clientCertAuth !== false
+  return tls.mode === 'mutual' && tls.clientCertAuth !== false && tls.plain?.clients !== true
 }
 
 /** A certificate is preferred, as it also works without quorum. */
