@@ -129,9 +129,11 @@ async function clearAlarm(run: Reclaiming, observed: ObservedState): Promise<Obs
   const cluster = await withLargerQuota(run.session, healthyDatabases(observed).filter(isTight))
   const now = cluster === undefined ? run : { ...run, session: { ...run.session, cluster } }
   if (cluster !== undefined) {
-    await onRunning(now, { 'members have the larger quota': [awaitStarting, raiseQuota] })
+    // A restart would keep the hosts' settings. These steps need the desired ones, of which they take only the quota.
+    const raising: Reclaiming = { ...now, change: { ...now.change, onlySettings: 'all' } }
+    await onRunning(raising, { 'members have the larger quota': [awaitStarting, raiseQuota] })
     const stopped = reachedHosts(observed).flatMap(([name, on]) => (isStopped(on) ? [name] : []))
-    await onStopped(now, stopped, { 'stopped members have the larger quota': [raiseQuotaOfStopped] })
+    await onStopped(raising, stopped, { 'stopped members have the larger quota': [raiseQuotaOfStopped] })
   }
   const after = await onRunning(now, { 'the alarm is cleared': [disarm] })
   if (!isOutOfSpace(after)) return after

@@ -39,7 +39,7 @@ export interface ClusterChange {
   restartsTogether?(target: StageTarget | undefined): boolean
 
   /** The only variables that the run changes. Apart from them, members keep the unit and settings of their hosts. */
-  onlySettings?: readonly string[]
+  onlySettings?: readonly string[] | 'all'
 
   /** Renews certificates before they are due. */
   renewal?: Renewal

@@ -157,7 +157,8 @@ export class EtcdProvider implements ClusterProvider {
     this.#ready = isPkiCurrent ? ready : undefined
     if (binaries === 'not-at-hand' && purpose === 'compare') return undefined
     const isRestore = restores !== undefined
-    const onlySettings = this.#options.may === 'restart' ? [] : this.#options.onlySettings
+    const { may, onlySettings: named = may === 'restart' ? [] : 'all' } = this.#options
+    const onlySettings = named === 'all' ? undefined : named
     const additions = onlySettings
       ? []
       : await additionsOfFeatures({ cluster, store: ready, formation, observed, mayWrite, isRestore })
