@@ -38,7 +38,10 @@ export interface ClusterChange {
   /** Whether all members that do not serve restart at the same time, because none can start alone. */
   restartsTogether?(target: StageTarget | undefined): boolean
 
-  /** The only variables that the run changes. Apart from them, members keep the unit and settings of their hosts. */
+  /**
+   * The only variables that the run changes. Apart from them, members keep the unit and settings of their hosts. The
+   * default is none for a restart, and otherwise all.
+   */
   onlySettings?: readonly string[] | 'all'
 
   /** Renews certificates before they are due. */
