@@ -2,7 +2,7 @@ import { layoutOf } from '#deployed/layout.ts'
 import { allowedByAll } from '#inventory/allowed-names.ts'
 import type { Cluster, Endpoints, Node } from '#inventory/model.ts'
 import { isAddress } from '#inventory/network/address.ts'
-import { isLoopback, isWildcard, listensOf } from '#inventory/network/urls.ts'
+import { isLoopbackHost, isWildcard, listensOf } from '#inventory/network/urls.ts'
 import { sourceAddresses, sourcesTowards } from '#observe/certificate-addresses.ts'
 import type { ReachedHost } from '#observe/state.ts'
 import { bundleOf, type Certificate } from '#pki/certificate.ts'
@@ -114,8 +114,7 @@ export function leafNames(
 ): string[] {
   const at = [node, ...(node.formerly?.named === true ? [node.formerly] : [])]
   if (kind === 'server') {
-    const isPlain = (name: string): boolean =>
-      node.client.loopback === 'http' && (isLoopback(name) || name === 'localhost')
+    const isPlain = (name: string): boolean => node.client.loopback === 'http' && isLoopbackHost(name)
     const advertised = at.flatMap(({ client }) => client.advertise).filter((name) => !isPlain(name))
     return certifiable(cluster, node, [...advertised, ...node.sans, ...cluster.tls.sans])
   }

@@ -1,6 +1,6 @@
 import { DeployError, HostSilent } from '#base/errors.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
-import { isLoopback } from '#inventory/network/urls.ts'
+import { isLoopbackHost } from '#inventory/network/urls.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { copiedFrom } from './data/copied-data.ts'
 import { lacksData } from './data/member-data.ts'
@@ -63,7 +63,7 @@ export function mayBeLost(cluster: Cluster, name: NodeName, observed: ObservedSt
   const found = observed.hosts.get(name)
   if (found?.kind !== 'unreachable') return false
   // At a forwarded port, it is the controller that refuses. If all ports do, the forwarder is down.
-  const isForwarded = cluster.nodes.some((node) => node.name === name && isLoopback(node.ssh.host))
+  const isForwarded = cluster.nodes.some((node) => node.name === name && isLoopbackHost(node.ssh.host))
   const isRefused = found.error instanceof DeployError && found.error.code === 'ssh-refused'
   const isSilent = found.error instanceof HostSilent || (isForwarded && isRefused && reachedHosts(observed).length > 0)
   return isSilent && !hasPeerConnection(observed, memberOfNode(cluster, name, observed)?.peerUrls ?? [])

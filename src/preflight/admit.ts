@@ -9,8 +9,8 @@ export type Request =
   /** `takesBack`: it rebuilds a lost `pki/`. */
   | { command: 'adopt'; takesBack?: boolean }
   | { command: 'member add' | 'member remove'; node: NodeName }
-  /** `isElsewhere`: `--with` names another host than the one that the node has now. */
-  | { command: 'member replace'; node: NodeName; isElsewhere?: boolean }
+  /** `namesOtherHost`: `--with` names another host than the one that the node has now. */
+  | { command: 'member replace'; node: NodeName; namesOtherHost?: boolean }
   | { command: 'snapshot restore' | 'snapshot restore --replace' | 'recover' }
   | { command: 'start' | 'restart'; on?: ReadonlySet<NodeName> | undefined }
   | { command: 'rotate-certs --if-expiring' | 'certs revoke' | 'space --reclaim' | 'keys restore' }
@@ -125,7 +125,8 @@ function admitForSameNode(
   const end: Admission = { does: 'end', suspended: record.suspended }
   const { command } = request
   if (command === 'member replace' && isNewMemberIn(operation, state, 'without data')) return end
-  if (command === operation.name) return 'isElsewhere' in request && request.isElsewhere ? end : { does: 'resume' }
+  if (command === operation.name)
+    return 'namesOtherHost' in request && request.namesOtherHost ? end : { does: 'resume' }
   if (command === 'member remove') return end
   const canReplace = command === 'member replace' && operation.name === 'member add'
   return canReplace && !['healthy', 'absent'].includes(state.kind) ? end : refuse

@@ -21,7 +21,7 @@ export function repairsOf(
   const isDropped = (name: NodeName): boolean =>
     record !== undefined && nodeOf(record) === name && stateOf(name).isLearner === true
   const isOneOfSeveral = names.some((name) => name !== node && !isDropped(name) && needsRepair(name))
-  const replace: Repair = { command: 'member replace', node, isElsewhere: stateOf(node).kind !== 'without data' }
+  const replace: Repair = { command: 'member replace', node, namesOtherHost: stateOf(node).kind !== 'without data' }
   const remove: Repair = { command: 'member remove', node }
   // Only its own unfinished replacement can do without a member in etcd's list.
   const isNoMember = stateOf(node).kind === 'absent' && !(record?.name === 'member replace' && nodeOf(record) === node)
@@ -33,7 +33,7 @@ export function repairsOf(
 export function repairLine(repair: Repair): string {
   const { node } = repair
   if (repair.command === 'member remove') return suggest`member remove ${node}`
-  return 'isElsewhere' in repair && repair.isElsewhere
+  return 'namesOtherHost' in repair && repair.namesOtherHost
     ? suggest`member replace ${node} --with ADDRESS`
     : suggest`member replace ${node}`
 }

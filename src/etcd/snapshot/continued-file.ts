@@ -47,7 +47,7 @@ export function leasedKeysOf(file: string, signal: AbortSignal): Promise<Map<big
   return runOn(file, 'leasedKeys', signal)
 }
 
-export function storedLocksOf(file: string, signal: AbortSignal): Promise<Lock[]> {
+export function locksInFile(file: string, signal: AbortSignal): Promise<Lock[]> {
   return runOn(file, 'locks', signal)
 }
 

@@ -1,12 +1,12 @@
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, Endpoints } from '#inventory/model.ts'
 import type { Move } from '#inventory/move.ts'
+import { isLoopbackHost } from '#inventory/network/urls.ts'
 import { endpointsOn } from '#observe/configured-endpoints.ts'
 import { memberNameOn } from '#observe/members.ts'
 import { absentAddresses } from '#observe/network/missing-addresses.ts'
 import { takenPorts } from '#observe/network/port-conflicts.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
-import { isLoopbackHost } from '#preflight/addresses/loopback.ts'
 import { checkHostIsFree } from '#preflight/foreign-host.ts'
 
 /** Reasons why members cannot move to their new addresses, found before any file is written. */

@@ -14,7 +14,7 @@ import { nodeOf, withSuspended } from '#preflight/typed-operation.ts'
 import { waysOut } from '#preflight/unfinished.ts'
 import { unreachable } from '#session/connect.ts'
 import { besideOperation } from '#session/operation/beside.ts'
-import { reachedAmid } from '#session/operation/record.ts'
+import { recordedMovingHosts } from '#session/operation/record.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { warnOfAlarms } from '#session/print-cluster.ts'
 import { withSession, type Session } from '#session/session.ts'
@@ -71,7 +71,7 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
       next: `once they answer, run ${suggest`start`} again`,
     })
   }
-  return withSession({ command: 'start', reachAlso: reachedAmid }, options, work)
+  return withSession({ command: 'start', reachAlso: recordedMovingHosts }, options, work)
 }
 
 /** The members to start, and those for which `up` must first install etcd again, because `start` writes no files. */

@@ -19,7 +19,7 @@ import { isHalfJoined } from '#preflight/members/partial-join.ts'
 import { checkQuorumToAdd } from '#preflight/quorum/members.ts'
 import { nodeOf } from '#preflight/typed-operation.ts'
 import { recordNames } from '#preflight/unfinished.ts'
-import { beginOperation, reachedAmid } from '#session/operation/record.ts'
+import { beginOperation, recordedMovingHosts } from '#session/operation/record.ts'
 import {
   runOperation,
   type BeforeRun,
@@ -39,7 +39,7 @@ import { joinOf, type JoinPlan } from './suspended.ts'
 const operationName = 'member add'
 
 export function memberAdd(names: readonly string[], options: OperationOptions): Promise<ExitCode> {
-  return withSession({ command: operationName, reachAlso: reachedAmid }, options, async (session) => {
+  return withSession({ command: operationName, reachAlso: recordedMovingHosts }, options, async (session) => {
     const { cluster, emit } = session
     if (options.abort === true) return runOperation(session, options, operationOf(session, options, names))
     // Many users try `member add` first, but only the inventory can give a new node its address.

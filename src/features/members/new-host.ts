@@ -22,7 +22,7 @@ export function moveOf(node: Node, address: string | undefined): Move[] {
 }
 
 /** Returns the cluster with the new addresses, also for SSH. */
-export function moved(cluster: Cluster, moves: readonly Move[]): Cluster {
+export function withNewAddresses(cluster: Cluster, moves: readonly Move[]): Cluster {
   const nodes = cluster.nodes.map((node) => {
     const move = moves.find((each) => each.node === node.name)
     return move === undefined ? node : { ...node, ...move.to, ssh: placeAfter(node.ssh, move) }
@@ -31,7 +31,7 @@ export function moved(cluster: Cluster, moves: readonly Move[]): Cluster {
 }
 
 /** Whether `--with` names another address than this unfinished replacement does. */
-export function isElsewhere(node: Node, address: string | undefined, recorded: OperationRecord): boolean {
+export function namesOtherHost(node: Node, address: string | undefined, recorded: OperationRecord): boolean {
   const [asked] = moveOf(node, address)
   return asked !== undefined && !sameEndpoints(asked.to, placeOf(node, recorded))
 }
@@ -63,7 +63,7 @@ export function checkSameAddress(
   { begun, observed }: { begun: OperationRecord; observed: ObservedState },
 ): Problem[] {
   const runs = hasPeerConnection(observed, addedMember(cluster, begun, observed)?.peerUrls ?? [])
-  if (!runs || !isElsewhere(node, address, begun)) return []
+  if (!runs || !namesOtherHost(node, address, begun)) return []
   return refusal({
     message: `${node.name} is already being replaced, and runs at ${placeIn(placeOf(node, begun))}`,
     tried: `replace it at ${address}`,

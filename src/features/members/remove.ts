@@ -20,7 +20,7 @@ import { notConfirmed } from '#session/confirm.ts'
 import { forgetHost } from '#session/forget-ended.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
 import { confirmedIf, type Verdict } from '#session/operation/claims.ts'
-import { beginOperation, reachedAmid } from '#session/operation/record.ts'
+import { beginOperation, recordedMovingHosts } from '#session/operation/record.ts'
 import { knownOperation } from '#session/operation/registry.ts'
 import {
   runOperation,
@@ -45,7 +45,7 @@ import {
 import { removing } from './removal-checks.ts'
 import { goneNamed, goneTarget, removeGone } from './remove-gone.ts'
 import { isAbout, leaverNamed, leaverRecorded } from './removed-member.ts'
-import { isListed, leavingNodes, replacedArgument, replacedRecord, withNodes } from './suspended.ts'
+import { sharesNameOrHost, leavingNodes, replacedArgument, replacedRecord, withNodes } from './suspended.ts'
 
 const operationName = 'member remove'
 
@@ -56,9 +56,9 @@ export function memberRemove(word: string, options: OperationOptions): Promise<E
     const gone = await goneNamed(local, word)
     if (gone !== undefined) return goneTarget(cluster, gone)
     const node = (await recordedTarget(local, word)).target?.node
-    const unlisted = node === undefined || isListed(cluster.nodes, node) ? [] : [node]
+    const unlisted = node === undefined || sharesNameOrHost(cluster.nodes, node) ? [] : [node]
     const more = [...leavingNodes(cluster, await local.state.record.read()), ...unlisted]
-    return new Map([...(await reachedAmid(local)), ...more.map(({ name, ssh }) => [name, [ssh]] as const)])
+    return new Map([...(await recordedMovingHosts(local)), ...more.map(({ name, ssh }) => [name, [ssh]] as const)])
   }
   const work = async (whole: Session): Promise<ExitCode> => {
     if (options.abort !== true && ((await removeGone(whole, word)) || (await forgetUnreachableHost(whole, word))))

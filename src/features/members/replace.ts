@@ -36,7 +36,14 @@ import { reportEndpoints } from '#session/print-cluster.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
 import { confirmLeaving } from './clients.ts'
-import { checkOwnSshAddress, checkSameAddress, isElsewhere, moved, moveOf, withOldPlace } from './new-host.ts'
+import {
+  checkOwnSshAddress,
+  checkSameAddress,
+  namesOtherHost,
+  moveOf,
+  withNewAddresses,
+  withOldPlace,
+} from './new-host.ts'
 import { oldHostOf, warnOfOldHost } from './old-host.ts'
 import { addPendingCleanup, forgetReusedHost, removePendingCleanup } from './pending-cleanup.ts'
 import { replacementStages } from './recorded.ts'
@@ -58,7 +65,7 @@ export function memberReplace(name: string, options: ReplaceOptions, confirmFoun
     const node = nodeNamed(cluster, name)
     const isOwn = recorded?.name === operationName && nodeOf(recorded) === name
     const [move] =
-      isOwn && !isElsewhere(node, options.with, recorded) ? movesRecorded(recorded) : moveOf(node, options.with)
+      isOwn && !namesOtherHost(node, options.with, recorded) ? movesRecorded(recorded) : moveOf(node, options.with)
     return new Map([
       ...movingHosts(cluster, recorded),
       ...leavingNodes(cluster, recorded).map((leaving) => [leaving.name, [leaving.ssh]] as const),
@@ -73,7 +80,8 @@ export function memberReplace(name: string, options: ReplaceOptions, confirmFoun
       name: operationName,
       target: (record) => ({
         node: name,
-        isElsewhere: options.with !== undefined && isElsewhere(nodeNamed(session.cluster, name), options.with, record),
+        namesOtherHost:
+          options.with !== undefined && namesOtherHost(nodeNamed(session.cluster, name), options.with, record),
       }),
       confirmClaim: (claim, observed) => confirmReplacement(session, options, { name, claim, observed }),
       // The old member has not left yet, so only the address that `--with` wrote must be restored.
@@ -135,7 +143,7 @@ async function planOf(
       differs = compareHashes(hashes).differing.includes(name)
       return checkRemaining(hashes, name, observed)
     },
-    needs: { pki: oldHost !== undefined, leadsTo: join.setUpFor(moved(members.cluster, moves)) },
+    needs: { pki: oldHost !== undefined, leadsTo: join.setUpFor(withNewAddresses(members.cluster, moves)) },
     ask: async () => {
       await confirmLeaving(session, name, found)
       if (differs) session.emit({ type: 'note', message: `the data of ${name} differs from that of the majority` })
@@ -146,7 +154,7 @@ async function planOf(
       const purpose = `replace ${name}: remove its member from the cluster permanently, then add a new one at ${moves[0]?.to.peer.address}`
       const { cluster } = await editMoves({ ...listed, purpose }, moves, () => keep())
       if (oldHost !== undefined) await addPendingCleanup(session, { id: String(record.args['id']), node: oldHost })
-      return { cluster: moved(cluster, moves) }
+      return { cluster: withNewAddresses(cluster, moves) }
     },
     run: async (edited, about) => {
       const now = join.among(withNodes(edited, leaving))
@@ -216,7 +224,7 @@ async function problemsOf(
   ])
   if (refused.length > 0) return refused
   if (moves.length > 0) await refuseInvalidAddresses(session.cluster, moves)
-  const among = join.among({ ...session, cluster: moved(session.cluster, moves) })
+  const among = join.among({ ...session, cluster: withNewAddresses(session.cluster, moves) })
   // The hosts may have a colleague's operation besides these, which is still refused.
   await refuseEarly(among, undefined, { ...join.change, operation: recordNames(unfinished) })
   if (join.note !== undefined) session.emit({ type: 'note', message: join.note })

@@ -106,11 +106,11 @@ export function leavingNodes({ nodes }: Cluster, record: OperationRecord | undef
   return withSuspended(record)
     .filter(({ name, claimed }) => name === 'member remove' && claimed !== true)
     .flatMap((removal) => leaverRecorded(removal)?.node ?? [])
-    .filter((node) => !isListed(nodes, node))
+    .filter((node) => !sharesNameOrHost(nodes, node))
 }
 
 /** Whether a node has its name or its host. Behind forwarded ports, all hosts have the same SSH address. */
-export function isListed(nodes: readonly Node[], node: Node): boolean {
+export function sharesNameOrHost(nodes: readonly Node[], node: Node): boolean {
   return nodes.some(({ name, ssh }) => name === node.name || (ssh.host === node.ssh.host && ssh.port === node.ssh.port))
 }
 

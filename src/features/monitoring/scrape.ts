@@ -1,6 +1,6 @@
 import { placeIn } from '#etcd/reported-url.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
-import { outsideClientUrls, isLoopback, isWildcard, placeText } from '#inventory/network/urls.ts'
+import { outsideClientUrls, isLoopbackHost, isWildcard, placeText } from '#inventory/network/urls.ts'
 
 export interface Target {
   member: string
@@ -23,7 +23,7 @@ export function targetOf(cluster: Cluster, node: Node): Target {
   })
   const reachable = listed.flatMap((url) => {
     const place = /^https?:/.test(url) ? placeIn(url) : undefined
-    if (place === undefined || isLoopback(place.address) || place.address === 'localhost') return []
+    if (place === undefined || isLoopbackHost(place.address)) return []
     const host = isWildcard(place.address) ? own : place.address
     return url.startsWith('https:') && !certified.includes(host) ? [] : [target(url, host, place.port)]
   })

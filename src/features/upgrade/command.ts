@@ -38,7 +38,15 @@ import { wasReverted, editRelease, withRelease } from './edit-release.ts'
 import { upgradeProbe } from './probe.ts'
 import { upgrading } from './recorded.ts'
 import { savedSnapshot } from './saved-snapshot.ts'
-import { afterRepair, releaseOf, turned, wayArguments, wayRecorded, wayTo, type UpgradePath } from './upgrade-path.ts'
+import {
+  recordToResume,
+  releaseOf,
+  turned,
+  wayArguments,
+  wayRecorded,
+  wayTo,
+  type UpgradePath,
+} from './upgrade-path.ts'
 import { checkV2Keys, needsEnableV2 } from './v2-keys.ts'
 
 const operationName = 'upgrade'
@@ -155,7 +163,7 @@ async function resumed(
         `to roll back: ${suggest`upgrade ${session.cluster.version}`}`,
       ],
     })
-  if (asked === undefined || asked.version === way.to) return afterRepair(session.cluster, recorded, observed)
+  if (asked === undefined || asked.version === way.to) return recordToResume(session.cluster, recorded, observed)
   const other = turned(way, asked, observed)
   if (other !== undefined) return { ...recorded, args: wayArguments(other) }
   throw refusedError({

@@ -46,7 +46,7 @@ export function turned(way: UpgradePath, cluster: Cluster, observed: ObservedSta
 }
 
 /** A rollback needs a member of the old release: once a repair has removed the last, etcd raises the cluster's version. */
-export function afterRepair(cluster: Cluster, recorded: OperationRecord, observed: ObservedState): OperationRecord {
+export function recordToResume(cluster: Cluster, recorded: OperationRecord, observed: ObservedState): OperationRecord {
   const { from, to, downgrade } = wayRecorded(recorded)
   const isRollback = downgrade === undefined && !atLeast(to, minorSeries(from))
   const releases = cluster.nodes.map(({ name }) => reached(observed, name)).map((on) => on && releaseOf(cluster, on))

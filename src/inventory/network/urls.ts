@@ -36,7 +36,7 @@ export function advertisedUrls(cluster: Cluster, node: Node): string[] {
 
 /** The advertised URLs at which other hosts reach the member. Those on loopback count only if it has no others. */
 export function outsideClientUrls(cluster: Cluster, node: Node): string[] {
-  const advertise = node.client.advertise.filter((address) => !isLoopback(address) && address !== 'localhost')
+  const advertise = node.client.advertise.filter((address) => !isLoopbackHost(address))
   return clientUrls(cluster, advertise.length === 0 ? node : { ...node, client: { ...node.client, advertise } })
 }
 
@@ -101,7 +101,7 @@ function clientScheme({ tls }: Cluster): 'http' | 'https' {
 }
 
 function schemeAt(cluster: Cluster, { client }: Node, address: string): 'http' | 'https' {
-  const isPlain = client.loopback === 'http' && (isLoopback(address) || address === 'localhost')
+  const isPlain = client.loopback === 'http' && isLoopbackHost(address)
   return isPlain ? 'http' : clientScheme(cluster)
 }
 
@@ -111,4 +111,9 @@ export function isWildcard(address: string): boolean {
 
 export function isLoopback(address: string): boolean {
   return address === '::1' || address.startsWith('127.')
+}
+
+/** Also for the name that leads to a loopback address on every host. */
+export function isLoopbackHost(address: string): boolean {
+  return address === 'localhost' || isLoopback(address)
 }

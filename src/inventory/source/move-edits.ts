@@ -3,7 +3,7 @@ import type { ClientEndpoint, Endpoints } from '../model.ts'
 import { addressesOf, type Move } from '../move.ts'
 import { canonicalAddress } from '../network/address.ts'
 import { defaultListen, endpoint } from '../network/endpoint.ts'
-import { listensOf } from '../network/urls.ts'
+import { isLoopbackHost, isWildcard, listensOf } from '../network/urls.ts'
 import { defaultPorts } from '../rules/addresses.ts'
 import { schema } from '../schema.ts'
 import type { InventoryEdit } from './edit.ts'
@@ -60,7 +60,7 @@ function namesOf({ address, peer, client, sans = [] }: NodeOptions): string[] {
 
 /** Loopback and wildcard addresses exist on every host, so a move never replaces them. */
 function isEverywhere(address: string): boolean {
-  return ['0.0.0.0', '::', '::1', 'localhost'].includes(address) || address.startsWith('127.')
+  return isWildcard(address) || isLoopbackHost(address)
 }
 
 /** Returns the new value of the node's `address`. It stays the same if peers or clients still use it. */

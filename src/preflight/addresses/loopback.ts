@@ -2,14 +2,9 @@ import { suggest } from '#base/suggest.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { isAddress } from '#inventory/network/address.ts'
-import { isLoopback } from '#inventory/network/urls.ts'
+import { isLoopbackHost } from '#inventory/network/urls.ts'
 import { mayBeMember } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
-
-/** Also for the name that leads to a loopback address on every host. */
-export function isLoopbackHost(address: string): boolean {
-  return address === 'localhost' || isLoopback(address)
-}
 
 /**
  * Returns true if a member would connect to its own host instead of its peer. If both members have loopback addresses,

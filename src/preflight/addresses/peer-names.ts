@@ -1,7 +1,7 @@
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
+import { isLoopbackHost } from '#inventory/network/urls.ts'
 import { reached, type ObservedState, type ReachedHost } from '#observe/state.ts'
-import { isLoopbackHost } from './loopback.ts'
 
 /**
  * Refuses if a host resolves the name of another member to itself or to a third host. This happens on clones that keep

@@ -12,7 +12,7 @@ export function replacement(
   { isObstacle = false } = {},
 ): string {
   const best = repairsNow(cluster, name, observed).find(({ command }) => !isObstacle || command === 'member remove')
-  if (best?.command === 'member replace') return repairLine({ ...best, isElsewhere: false })
+  if (best?.command === 'member replace') return repairLine({ ...best, namesOtherHost: false })
   if (best !== undefined) return `${repairLine(best)}, and add the member again when the others are healthy`
   const { name: operation = '', finish = '' } = unfinishedOperation(observed, undefined) ?? {}
   return `first finish ${operation}: ${finishCommand({ finish })}`

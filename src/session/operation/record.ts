@@ -23,7 +23,10 @@ export function beginOperation(
   return { ...operation, since: new Date().toISOString(), controller, told: [], ...(suspended && { suspended }) }
 }
 
-export async function reachedAmid({ cluster, state }: LocalCluster): Promise<Map<NodeName, readonly SshTarget[]>> {
+export async function recordedMovingHosts({
+  cluster,
+  state,
+}: LocalCluster): Promise<Map<NodeName, readonly SshTarget[]>> {
   return movingHosts(cluster, await state.record.read())
 }
 

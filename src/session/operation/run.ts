@@ -38,7 +38,7 @@ export interface Operation {
   target?(
     unfinished: OperationRecord,
     observed: ObservedState,
-  ): { node?: NodeName; isElsewhere?: boolean; takesBack?: boolean }
+  ): { node?: NodeName; namesOtherHost?: boolean; takesBack?: boolean }
   /** Runs if only hosts have the record of this operation, also before `--abort`. */
   confirmClaim: ConfirmClaim
   /** For `--abort`, which can cancel the operation before it has changed a member. */

@@ -140,8 +140,8 @@ test.each<[string, MemberState, boolean, string]>([
   ['resumes once the new one votes', { kind: 'healthy', id: 'new' }, false, 'resume'],
   ['begins again if the new one has lost its data', { kind: 'without data', id: 'new' }, false, 'end'],
   ['begins again for another host', { kind: 'absent' }, true, 'end'],
-])('a replacement %s', (_, state, isElsewhere, does) => {
-  const request = { command: 'member replace', node: 'node4', isElsewhere } as const
+])('a replacement %s', (_, state, namesOtherHost, does) => {
+  const request = { command: 'member replace', node: 'node4', namesOtherHost } as const
   expect(admit(request, operations['member replace'], () => state).does).toBe(does)
 })
 

@@ -30,10 +30,10 @@ test('a host may be lost if neither it nor its member answers', () => {
   expect(mayBeLost(of, 'node2', observed({ node2, node3: away }))).toBe(false)
 })
 
-test('a refused connection says nothing about a host behind a forwarded port', () => {
+test.each(['127.0.0.1', 'localhost'])('a host behind a forwarded port at %s may be lost if it refuses', (host) => {
   const error = new DeployError({ code: 'ssh-refused', host: 'node3', message: 'the connection was refused' })
   const node3: ObservedHost = { kind: 'unreachable', error }
-  const forwarded = { ...of, nodes: of.nodes.map((node) => ({ ...node, ssh: { ...node.ssh, host: '127.0.0.1' } })) }
+  const forwarded = { ...of, nodes: of.nodes.map((node) => ({ ...node, ssh: { ...node.ssh, host } })) }
   expect(mayBeLost(of, 'node3', observed({ node2, node3 }))).toBe(false)
   expect(mayBeLost(forwarded, 'node3', observed({ node2, node3 }))).toBe(true)
   expect(mayBeLost(forwarded, 'node3', observed({ node2, node3 }, [toNode3]))).toBe(false)

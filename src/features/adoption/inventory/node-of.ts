@@ -5,7 +5,7 @@ import type { FoundEtcd } from '#found/etcd.ts'
 import { addressProblem, canonicalAddress } from '#inventory/network/address.ts'
 import { defaultListen } from '#inventory/network/endpoint.ts'
 import { listeningAt, socketsIn } from '#inventory/network/listening.ts'
-import { isLoopback, listensOf } from '#inventory/network/urls.ts'
+import { isLoopbackHost, listensOf } from '#inventory/network/urls.ts'
 import type { SurveyedMember } from '../survey/survey.ts'
 
 type Listening = Pick<FoundEtcd, 'settings' | 'root'>
@@ -22,8 +22,8 @@ export function nodeOf({
     addressProblem(host) === undefined ? canonicalAddress(host) : otherwise
   const address = usable(peer.address, ssh)
   const clients = entry.clientUrls.flatMap((url) => (url.startsWith('http') ? (placeIn(url) ?? []) : []))
-  const reachable = address === 'localhost' || isLoopback(address) ? ssh : address
-  const isLocal = (host: string): number => Number(host === 'localhost' || isLoopback(host))
+  const reachable = isLoopbackHost(address) ? ssh : address
+  const isLocal = (host: string): number => Number(isLoopbackHost(host))
   // Settings for clients use the first one.
   const advertise = [...new Set(clients.map((each) => usable(each.address, reachable)))].toSorted(
     (a, b) => isLocal(a) - isLocal(b),

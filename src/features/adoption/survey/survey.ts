@@ -10,7 +10,7 @@ import { placeIn } from '#etcd/reported-url.ts'
 import { readAuth, type FoundAuth } from '#features/auth/api.ts'
 import type { FoundEtcd } from '#found/etcd.ts'
 import { canonicalAddress } from '#inventory/network/address.ts'
-import { isLoopback, isWildcard } from '#inventory/network/urls.ts'
+import { isLoopbackHost, isWildcard } from '#inventory/network/urls.ts'
 import { loginIn, type ObservedLogin } from '#observe/parse/login.ts'
 import { foundAccess } from './ask-found.ts'
 import { checkKind } from './kinds.ts'
@@ -176,7 +176,7 @@ export function addressOf(entry: MemberEntry, given: readonly string[], places: 
   if (place !== undefined) return place
   const [url = ''] = entry.peerUrls
   const { address = '' } = placeIn(url) ?? {}
-  const isLocal = isLoopback(address) || isWildcard(address) || address === 'localhost' || url.startsWith('unix')
+  const isLocal = isLoopbackHost(address) || isWildcard(address) || url.startsWith('unix')
   return isLocal ? (given[0] ?? address) : canonicalAddress(address)
 }
 

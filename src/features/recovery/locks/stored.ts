@@ -1,7 +1,7 @@
 import { DeployError, refusedError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
-import { storedLocksOf } from '#etcd/snapshot/continued-file.ts'
+import { locksInFile } from '#etcd/snapshot/continued-file.ts'
 import { lockOf, shortLeases, storedRevision, type Lock } from '#etcd/snapshot/locks.ts'
 import { leasedKeysOnHost } from '#features/backups/api.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
@@ -33,7 +33,7 @@ async function readLocks(session: Session, place: Place): Promise<StoredLocks> {
   if (ttls.size === 0) return { ttls, locks: [] }
   const locks = await ('host' in place
     ? locksOnHost(session, place, [...ttls.keys()])
-    : storedLocksOf(place.file, session.signal))
+    : locksInFile(place.file, session.signal))
   return { ttls, locks: locks.toSorted((a, b) => (a.key < b.key ? -1 : 1)) }
 }
 

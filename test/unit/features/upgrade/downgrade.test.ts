@@ -5,7 +5,7 @@ import { allWaves } from '#engine/plan.ts'
 import type { EndpointStatus } from '#etcd/etcdctl-output.ts'
 import { awaitStorageVersion, cancelDowngrade, downgradeStage, enableDowngrade } from '#features/upgrade/downgrade.ts'
 import {
-  afterRepair,
+  recordToResume,
   turned,
   wayArguments,
   wayRecorded,
@@ -81,7 +81,7 @@ const recordOf = (way: UpgradePath): OperationRecord => ({
 const rollback = { from: '3.6.17', to: '3.5.36' }
 
 test('a rollback becomes a downgrade once a repair has removed the last member of the old release', () => {
-  const resumed = afterRepair(lower, recordOf(rollback), members('high high high'))
+  const resumed = recordToResume(lower, recordOf(rollback), members('high high high'))
   expect(resumed).toEqual(recordOf({ ...rollback, downgrade: 'begun' }))
 })
 
@@ -92,12 +92,12 @@ test.each<[string, UpgradePath, string]>([
   ['an upgrade', { from: '3.5.36', to: '3.6.17' }, 'low low low'],
 ])('%s resumes unchanged', (_, way, words) => {
   const record = recordOf(way)
-  expect(afterRepair(lower, record, members(words))).toBe(record)
+  expect(recordToResume(lower, record, members(words))).toBe(record)
 })
 
 test('a rollback that etcd cannot turn into a downgrade is refused', () => {
   const record = recordOf({ from: '3.5.36', to: '3.4.40' })
-  expect(() => afterRepair(lower, record, members('low low low'))).toThrow(
+  expect(() => recordToResume(lower, record, members('low low low'))).toThrow(
     expect.objectContaining({ code: 'cannot-resume', next: [expect.stringContaining('etcd-deploy upgrade 3.5.36')] }),
   )
 })
