@@ -46,6 +46,22 @@ const featureApis: Plugin = {
   },
 }
 
+const ofMostRuns = ['binaries/get.ts', 'features/history/recorder.ts', 'ui/plain.ts']
+
+/** `status` loads all of these. */
+const statusSections = [
+  'auth/status/section',
+  'backups/status/section',
+  'certificates/status',
+  'certificates/peers/status',
+  'certificates/signer/status',
+  'clients/status/client-certificates',
+  'clients/status/rejected-clients',
+  'delivery/status',
+  'journal/status',
+  'maintain/status',
+].map((name) => `features/${name}.ts`)
+
 refuseCarriageReturns(resolve(import.meta.dirname, '..'))
 
 /**
@@ -78,9 +94,18 @@ await build({
     codeSplitting: {
       groups: [
         { name: 'start', test: among('base/errors.ts', 'base/own-version.ts'), priority: 4 },
-        { name: 'program', test: among('cli/program.ts', 'cli/unknown-command.ts'), priority: 3 },
-        { name: 'common', test: among('features/cluster/up.ts', 'index.ts', 'inventory/load.ts'), priority: 2 },
+        {
+          name: 'program',
+          test: among('cli/program.ts', 'cli/unknown-command.ts', 'cli/command-line.ts'),
+          priority: 3,
+        },
+        {
+          name: 'common',
+          test: among('features/cluster/up.ts', 'index.ts', 'inventory/load.ts', ...ofMostRuns),
+          priority: 2,
+        },
         { name: 'ssh', test: among('host/connect.ts'), priority: 1 },
+        { name: 'status', test: among('features/status/command.ts', ...statusSections), priority: 0 },
       ],
     },
   },

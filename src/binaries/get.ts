@@ -1,6 +1,6 @@
 import type { Architecture, BinarySource } from '#inventory/model.ts'
 import { cacheFolder, readEntry, type BinaryFile, type BinaryFiles } from './cache.ts'
-import type { RemoteSource } from './release.ts'
+import { releaseKey, type RemoteSource } from './release.ts'
 
 export interface BinaryRequest {
   source: BinarySource
@@ -52,7 +52,6 @@ async function filesOf(
   if (source.kind === 'file') return (await import('./local.ts')).fromTarball(source, request, cache)
   const known = await cachedRelease(source, request, cache)
   if (known !== undefined) return known
-  const { releaseKey } = await import('./release.ts')
   const key = releaseKey(source, request)
   if (source.kind === 'source') return (await import('./from-source.ts')).fromSource(request, cache, key)
   return (await import('./download-release.ts')).downloadRelease(source, request, cache, key)
@@ -63,7 +62,6 @@ async function cachedRelease(
   request: BinaryRequest,
   cache: string,
 ): Promise<BinaryFiles | undefined> {
-  const { releaseKey } = await import('./release.ts')
   const entry = await readEntry(cache, releaseKey(source, request))
   const pinned = source.kind === 'source' ? undefined : source.sha256?.toLowerCase()
   return pinned === undefined || entry?.tarball?.sha256 === pinned ? entry?.files : undefined

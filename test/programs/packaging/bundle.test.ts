@@ -58,6 +58,13 @@ test('the chunk that every command loads, also --help, has no other package than
   expect(new Set([...packages].map(([, name]) => name))).toEqual(new Set(['commander']))
 })
 
+test('the chunk that `up` and `status` load has no code that reads a database', () => {
+  const [common = ''] = globSync('dist/bundle/chunks/common-*.js', { cwd: installed })
+  const text = readFileSync(join(installed, common), 'utf8')
+  expect(text).toContain('// src/features/cluster/up.ts')
+  expect(text.match(/^\/\/ src\/etcd\/snapshot\/(bbolt|run-job).*/gm)).toBeNull()
+})
+
 test('no chunk uses __dirname, which only CommonJS modules have', () => {
   const files = globSync('dist/bundle/**/*.js', { cwd: installed })
   expect(files.filter((file) => /\b__dirname\b/.test(readFileSync(join(installed, file), 'utf8')))).toEqual([])

@@ -8,7 +8,7 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '#observe/data/member-data.ts'
 import { withFiles, type ObservedFile } from '#observe/state.ts'
 import { changeEach } from '#steps/host-change.ts'
-import { patchInput } from '../users/patch.ts'
+import { patchInput } from '../users/patch-input.ts'
 import { kibToRestore, leastRaise } from './amounts.ts'
 
 /**

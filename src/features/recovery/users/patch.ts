@@ -1,22 +1,15 @@
 import { DeployError } from '#base/errors.ts'
 import { shellFile } from '#base/shell-file.ts'
 import { timeForSize } from '#base/time-for-size.ts'
-import { bytesContent } from '#desired/file.ts'
 import type { DatabasePatch } from '#etcd/snapshot/bbolt-patch.ts'
-import type { FilePut } from '#host/host.ts'
 import type { NodeName } from '#inventory/model.ts'
 import type { Session } from '#session/session.ts'
 import { applyWave } from '#session/stages/apply.ts'
 import { withLocks } from '#session/with-locks.ts'
 import { hostChange } from '#steps/host-change.ts'
 import type { HostFile } from '../on-hosts/host-file.ts'
+import { patchInput } from './patch-input.ts'
 import { databasesOn } from './read.ts'
-
-/** The file for `patch_database`, and its last two arguments. */
-export function patchInput(path: string, { head, tail, tailAt }: DatabasePatch): { file: FilePut; sizes: string[] } {
-  const file = { path, mode: 0o600, owner: 'root', group: 'root', content: bytesContent(Buffer.concat([head, tail])) }
-  return { file, sizes: [String(head.length), String(tailAt)] }
-}
 
 export async function restoredDatabase(session: Session, host: NodeName): Promise<HostFile> {
   const [database] = await databasesOn(session, [host])
