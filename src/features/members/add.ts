@@ -14,11 +14,12 @@ import { dataGone } from '#preflight/data/missing.ts'
 import { checkNewerData } from '#preflight/data/newer.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
 import { checkHostIsFree } from '#preflight/foreign-host.ts'
+import { checkEndedMembers } from '#preflight/members/ended.ts'
 import { nodeProblems } from '#preflight/members/membership.ts'
 import { isHalfJoined } from '#preflight/members/partial-join.ts'
 import { checkQuorumToAdd } from '#preflight/quorum/members.ts'
 import { nodeOf } from '#preflight/typed-operation.ts'
-import { recordNames } from '#preflight/unfinished.ts'
+import { hostsClaiming, recordNames } from '#preflight/unfinished.ts'
 import { beginOperation, recordedMovingHosts } from '#session/operation/record.ts'
 import {
   runOperation,
@@ -107,6 +108,8 @@ async function planOf(
   return {
     record: own ?? beginOperation({ name: operationName, args, finish }, suspended),
     check: async () => {
+      const ended = await endedMemberProblems(session, [name, ...later], found)
+      if (ended.length > 0) return ended
       if (own === undefined && refused.length === 0) await refuseLater(session, later, { observed, suspended }, join)
       return refused.length > 0 ? refused : checkJoinedData(cluster, name, observed)
     },
@@ -125,6 +128,17 @@ async function planOf(
     },
     report: () => forgetReusedHost(session, nodeNamed(cluster, name)),
   }
+}
+
+/** A host that has missed the end of its cluster cannot join yet, and the operation that it claims may be of that one. */
+async function endedMemberProblems(
+  { state }: Session,
+  names: readonly NodeName[],
+  { observed, suspended }: BeforeRun,
+): Promise<Problem[]> {
+  const claiming = suspended?.claimed === true ? hostsClaiming(suspended, observed) : []
+  const hosts = new Map([...observed.hosts].filter(([host]) => names.includes(host) || claiming.includes(host)))
+  return checkEndedMembers({ hosts }, await state.openPki())
 }
 
 /** Refuses the hosts of the later nodes of the command line before the first node is added. */
