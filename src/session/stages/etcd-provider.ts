@@ -230,6 +230,8 @@ export class EtcdProvider implements ClusterProvider {
 /** Opens a provider for the cluster of the session. By default, it prepares and checks what `up` does. */
 export async function openProvider(session: Session, change: ProviderWishes = {}): Promise<EtcdProvider> {
   const { cluster, emit, signal, on } = session
+  // A member that joins during `tls enable` still needs the password, although the inventory no longer does.
+  const setUp = change.joins === undefined ? cluster : (change.clusterAt?.(cluster, undefined) ?? cluster)
   const options: ProviderOptions = {
     cluster,
     emit,
@@ -239,7 +241,7 @@ export async function openProvider(session: Session, change: ProviderWishes = {}
     recorded: await session.state.record.read(),
     reveal: session.reveal,
     login:
-      needsPassword(cluster) && change.may !== 'restart'
+      needsPassword(setUp) && change.may !== 'restart'
         ? (await import('#login/desired-login.ts')).desiredLogin(session, {
             isRestore: change.restores !== undefined,
           })

@@ -1,8 +1,9 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { hideHosts } from '../support/lost-hosts.ts'
+import { eventsOf } from '../support/run-events.ts'
 import { newSite, tarballOf, type Site } from '../support/site.ts'
 import { isReleaseRun } from '../support/tier.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
@@ -57,4 +58,18 @@ describe('a cluster whose hosts alone know the password of root', { timeout: 600
       /^(?![^]*etcd-login)[^]*yes\n$/,
     )
   })
+})
+
+test('a member that is replaced in the pause of tls enable gets the password', { timeout: 600_000 }, async () => {
+  await labReset(hosts)
+  const site = await newSite({ nodes: hosts, tls: { mode: 'off' }, auth })
+  onTestFinished(() => site.remove())
+  await runWith(site, firstPassword, ['up'])
+  await hostOutput('node1', 'etcdctl put kept yes')
+  expect(eventsOf(await runWith(site, undefined, ['tls enable', ...yes]), 'pause')).toHaveLength(1)
+  await labReset(['node3'])
+  await runWith(site, undefined, ['member replace', 'node3', ...yes])
+  expect(await hostOutput('node3', 'etcdctl get kept --print-value-only')).toBe('yes\n')
+  await runWith(site, undefined, ['tls enable', '--continue'])
+  await runWith(site, undefined, ['status'])
 })
