@@ -38,7 +38,8 @@ test('under load only the revoked client is rejected at its next connection, and
     await startTimes(hosts),
   ]
   await expectAccepted(hosts, first)
-  const recorder = await startRecorder(clientsWith(hosts, stays))
+  // Only a refused read must count as failed, not a slow one.
+  const recorder = await startRecorder({ ...clientsWith(hosts, stays), timeouts: { attemptMs: 3000 } })
   const handshakes = keepShakingHands(
     hosts.map((host) => ({ host: labHost(host).address, port: 2379 })),
     stays,

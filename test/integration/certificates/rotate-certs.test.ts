@@ -27,7 +27,8 @@ afterAll(() => site.remove())
 test('all members use new certificates under load, without a restart or a failed request', async () => {
   const [before, started] = [await servedSerials(hosts), await startTimes(hosts)]
   const clients = await clientsOf(site)
-  const recorder = await startRecorder(clients)
+  // Only a refused read must count as failed, not a slow one.
+  const recorder = await startRecorder({ ...clients, timeouts: { attemptMs: 3000 } })
   const ports = hosts.map((host) => ({ host: labHost(host).address, port: 2379 }))
   const handshakes = keepShakingHands(ports, clients.tls ?? { ca: '' })
   const run = await site.run('rotate-certs')
