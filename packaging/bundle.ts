@@ -99,6 +99,12 @@ await build({
           test: among('cli/program.ts', 'cli/unknown-command.ts', 'cli/command-line.ts'),
           priority: 3,
         },
+        // The threads that read snapshots need this too, and would otherwise load one of the large files.
+        {
+          name: 'messages',
+          test: among('etcd/kv/messages.ts', 'etcd/kv/model.ts', 'etcd/kv/protobuf.ts'),
+          priority: 3,
+        },
         {
           name: 'common',
           test: among('features/cluster/up.ts', 'index.ts', 'inventory/load.ts', ...ofMostRuns),

@@ -65,6 +65,15 @@ test('the chunk that `up` and `status` load has no code that reads a database', 
   expect(text.match(/^\/\/ src\/etcd\/snapshot\/(bbolt|run-job).*/gm)).toBeNull()
 })
 
+test.each(['snapshot-worker.js', 'age-worker.js'])('the thread of %s loads none of the large chunks', (worker) => {
+  const files = new Set([join(installed, 'dist/bundle', worker)])
+  for (const file of files)
+    for (const [, path = ''] of readFileSync(file, 'utf8').matchAll(/^import .*?"(\.[^"]+)";$/gm))
+      files.add(join(file, '..', path))
+  expect(files.size).toBeGreaterThan(1)
+  expect([...files].filter((file) => /\/chunks\/(common|program|status)-/.test(file))).toEqual([])
+})
+
 test('no chunk uses __dirname, which only CommonJS modules have', () => {
   const files = globSync('dist/bundle/**/*.js', { cwd: installed })
   expect(files.filter((file) => /\b__dirname\b/.test(readFileSync(join(installed, file), 'utf8')))).toEqual([])
