@@ -91,6 +91,7 @@ async function planOf(
 ): Promise<Plan | undefined> {
   const { observed, own, suspended, wasClaimed } = found
   const { emit } = session
+  if (own === undefined) refuse(session, await endedMemberProblems(session, [name, ...later], found))
   const join = await joinOf(session, name, found)
   const cluster = join.setUpFor(session.cluster)
   const progress = joinProgress(cluster, name, observed)
@@ -108,8 +109,6 @@ async function planOf(
   return {
     record: own ?? beginOperation({ name: operationName, args, finish }, suspended),
     check: async () => {
-      const ended = await endedMemberProblems(session, [name, ...later], found)
-      if (ended.length > 0) return ended
       if (own === undefined && refused.length === 0) await refuseLater(session, later, { observed, suspended }, join)
       return refused.length > 0 ? refused : checkJoinedData(cluster, name, observed)
     },
