@@ -47,7 +47,7 @@ export default defineConfig({
         test: {
           name: 'integration',
           include: ['test/integration/**/*.test.ts'],
-          setupFiles: [withFeatures, 'test/freeze-members.ts'],
+          setupFiles: withFeatures,
           fileParallelism: false,
           runner: 'test/failures/runner.ts',
           testTimeout: 180_000,

@@ -1,4 +1,4 @@
-import { labCommand } from './lab.ts'
+import { freezeMembers, labCommand } from './lab.ts'
 import type { FileResult } from './reporter.ts'
 import { runFiles, type Outcome } from './schedule.ts'
 import { countsText, markOf } from './stage.ts'
@@ -54,6 +54,7 @@ export async function runLabFiles(
     console.log(`${markOf(result)} ${seconds.toFixed(0).padStart(4)} s  ${file}: ${countsText(result)}`)
     // A failed test may have left hosts frozen or cut off, which would fail the next file too.
     if (result.failed > 0) await reset(lab)
+    else await freezeMembers(lab).catch((error: Error) => console.log(error.message))
     return result
   }
 

@@ -77,6 +77,10 @@ export function labCommand(lab: number, args: readonly string[]): Promise<string
   return mustRun(process.execPath, [labProgram, ...args], { env: { LAB: String(lab) } })
 }
 
+export function freezeMembers(lab: number): Promise<string> {
+  return mustRun(process.execPath, [join(labProgram, '../freeze-members.ts')], { env: { LAB: String(lab) } })
+}
+
 /** A host with etcd uses 6 instances when it is idle, and the machine needs its own. Linux allows 128 by default. */
 function inotifyProblem(hosts: number): string | undefined {
   const allowed = Number(readFileSync('/proc/sys/fs/inotify/max_user_instances', 'utf8'))
