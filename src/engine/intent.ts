@@ -17,6 +17,8 @@ export interface Intent {
   local: LocalRecord
   /** On every reachable host. */
   hostPath: string
+  /** Removes the record from a host, with all that lasts only as long as an operation. */
+  removal: Script
   /** Keep the record after the last change, until the user has edited the inventory. */
   stays?: true
   /** The host of a removed member, which must keep no record. */
@@ -50,8 +52,7 @@ export async function withdrawIntent(intent: Intent, context: Writer): Promise<v
   await keepLocally(intent, operation)
   await removeElsewhere(intent, context)
   if (suspended === undefined) {
-    const script = { text: 'rm -f -- "$1"', args: [intent.hostPath] }
-    await onReachable(intent, context, 'remove the operation record', script)
+    await onReachable(intent, context, 'remove the operation record', intent.removal)
     await intent.local.remove()
   } else {
     await writeOnHosts({ ...intent, operation: suspended }, context)

@@ -133,7 +133,7 @@ export async function withSession(
     const opening = { ...about, on: options.on, beforeConnecting, onConnections }
     code = await openCluster(await loadInventory(options.inventory), connecting, opening, run)
     if (code === exitCode.done && watched.length > 0)
-      code = await (await import('./clients/after.ts')).reportClients(watched, progress.pausedAfter !== undefined)
+      code = await (await import('./clients/after.ts')).reportClients(watched)
   } catch (error) {
     failure = { error: signal.aborted ? signal.reason : await withLines(error) }
     code = exitCodeOf(failure.error)

@@ -14,7 +14,7 @@ import { writeNotes } from './write-notes.ts'
  * Waits for the clients that were connected before the steps of a command, and names those that are not back. The exit
  * code is 4 if etcd rejects a client because of these steps.
  */
-export async function reportClients(steps: readonly WatchedStep[], isPaused: boolean): Promise<ExitCode> {
+export async function reportClients(steps: readonly WatchedStep[]): Promise<ExitCode> {
   const last = steps.at(-1)
   if (last === undefined) return exitCode.done
   const { session } = last
@@ -50,7 +50,7 @@ export async function reportClients(steps: readonly WatchedStep[], isPaused: boo
   const connected = new Set(reading.connections.map(({ address }) => address))
   const at = new Date().toISOString()
   await writeNotes(session, reading, (notes) => ({
-    pauses: notes.pauses.filter(({ operation }) => isPaused || operation !== cut?.afterPauseOf),
+    pauses: notes.pauses,
     lost: [
       ...lost.map((address) => ({ address, at })),
       ...notes.lost.filter(({ address }) => !lost.includes(address) && !connected.has(address)),

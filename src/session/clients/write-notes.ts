@@ -27,9 +27,10 @@ export async function writeNotes(
   signal.throwIfAborted()
 }
 
-function scriptFor(path: string, notes: ClientNotes): Script {
-  if (notes.pauses.length + notes.lost.length === 0) return { text: 'rm -f -- "$1"', args: [path], changes: true }
-  const bytes = Buffer.from(`${JSON.stringify(notes)}\n`)
+function scriptFor(path: string, { pauses, lost }: ClientNotes): Script {
+  if (pauses.length + lost.length === 0) return { text: 'rm -f -- "$1"', args: [path], changes: true }
+  // remove-record.sh relies on this order of the keys.
+  const bytes = Buffer.from(`${JSON.stringify({ pauses, lost })}\n`)
   const content = { kind: 'bytes' as const, bytes, sha256: createHash('sha256').update(bytes).digest('hex') }
   return { text: 'install_files', files: [{ path, content, mode: 0o600, owner: 'root', group: 'root' }] }
 }

@@ -1,8 +1,10 @@
 import { administratorAtHost } from '#base/own-user.ts'
+import { shellFile } from '#base/shell-file.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import type { Intent } from '#engine/intent.ts'
 import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import type { Cluster, NodeName, SshTarget } from '#inventory/model.ts'
+import { notesPath } from '#observe/clients/notes.ts'
 import { withSuspended } from '#preflight/typed-operation.ts'
 import type { LocalCluster } from '../load-cluster.ts'
 import type { Session } from '../session.ts'
@@ -49,5 +51,9 @@ export function noteSuspended({ emit }: Pick<Session, 'emit'>, { suspended }: Op
 }
 
 export function intentOf({ cluster, state }: Session, operation: OperationRecord): Intent {
-  return { operation, local: state.record, hostPath: layoutOf(cluster).operation }
+  const hostPath = layoutOf(cluster).operation
+  const removal = { text: removeRecord, args: [hostPath, notesPath(cluster)] }
+  return { operation, local: state.record, hostPath, removal }
 }
+
+const removeRecord = shellFile(import.meta.url, './remove-record.sh')

@@ -4,13 +4,13 @@ import { hostOutput, type NodeName } from '../../lab/lab.ts'
 
 /**
  * Lists the names, modes and owners of all files of etcd-deploy on a host, and stopped processes. The list must be the same whether or
- * not a run was killed and repeated. The notes about clients are left out: they depend on who was connected, and outlive an operation.
+ * not a run was killed and repeated.
  */
 export function listFiles(host: NodeName): Promise<string> {
   return hostOutput(
     host,
     `find /etc/etcd /etc/etcd-admin /opt/etcd /etc/systemd/system /usr/local/bin /var/lib/etcd-deploy /run/etcd-deploy \\
-       ! -name clients.json -printf '%p %M %u:%g\\n' | sort
+       -printf '%p %M %u:%g\\n' | sort
      find /var/lib/etcd -maxdepth 2 -printf '%p %M %u:%g\\n' | sort
      find / /run -xdev -name '*.etcd-deploy.*'
      ps -eo stat=,args= | grep '^T' || :`,

@@ -15,6 +15,7 @@ export const changingFiles: Models = {
   'rm -f -- "$@"': removeAll,
   'steps/discard-rollback-files.sh': removeAll,
   'cat -- "$1" 2>/dev/null || :': ({ machine, args }) => textOf(machine, args[0]),
+  'session/operation/remove-record.sh': removeAll,
   'engine/remove-own-record.sh': ({ machine, args: [path = '', mark = ''] }) => {
     if (textOf(machine, path).includes(mark)) remove(machine, path)
   },

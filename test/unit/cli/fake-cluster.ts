@@ -144,7 +144,7 @@ export class FakeCluster {
       const { data } = clusterOn(this.#cluster, name).paths
       for (const path of on.files.keys()) if (!path.startsWith(`${data}/`)) on.files.delete(path)
     }
-    if (text.startsWith('rm -f -- "$1"')) on.files.delete(args[0] ?? '')
+    if (/^rm -f -- "\$1"/m.test(text)) on.files.delete(args[0] ?? '')
     return ''
   }
 

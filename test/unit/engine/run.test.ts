@@ -263,7 +263,14 @@ function context(
     timeoutMs: () => 1000,
     allowDowntime: given.allowDowntime === true,
     ...(given.pauses && { pauses: given.pauses }),
-    ...(operation && { intent: { operation, local: recordFile(recordPath()), hostPath: '/record' } }),
+    ...(operation && {
+      intent: {
+        operation,
+        local: recordFile(recordPath()),
+        hostPath: '/record',
+        removal: { text: 'rm -f -- "$1"', args: ['/record'] },
+      },
+    }),
     changed: new Set(),
     restarted: new Set(),
   }

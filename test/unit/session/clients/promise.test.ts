@@ -51,7 +51,7 @@ test.each([
   const { session, host, warnings } = setUp()
   await confirmCut(session, cut)
   host.answer = answer
-  expect(await reportClients(session.watched, false)).toBe(code)
+  expect(await reportClients(session.watched)).toBe(code)
   expect(warnings).toEqual([`client-at-risk ${app}`, ...after])
   expect(host.written).toEqual(after.map(() => expect.stringContaining(app) as string))
 })
@@ -60,7 +60,7 @@ test('an intended rejection is named, and is no failure', async () => {
   const { session, host, warnings } = setUp()
   await confirmCut(session, { ...cut, intends: 'no-tls' })
   host.answer = rejected
-  expect(await reportClients(session.watched, false)).toBe(0)
+  expect(await reportClients(session.watched)).toBe(0)
   expect(warnings).toContain(`client-rejected ${app}`)
 })
 
@@ -89,6 +89,6 @@ test.each(['before', 'after'])('a probe that fails %s the step blocks nothing, a
   if (when === 'before') host.answer = fail
   await confirmCut(session, cut)
   host.answer = fail
-  expect(await reportClients(session.watched, false)).toBe(0)
+  expect(await reportClients(session.watched)).toBe(0)
   expect(warnings.at(-1)).toBe('clients-unknown')
 })
