@@ -27,32 +27,39 @@ export async function baseImage(suite: Suite, say: (line: string) => void): Prom
     await mustRun('docker', ['import', await rootTarball({ ...wanted.system, packages }), ownBase])
     return ownBase
   }
-  const official = wanted.image
-  for (const image of [official, ownBase]) {
+  for (const image of 'image' in wanted ? [wanted.image, ownBase] : [ownBase]) {
     if ((await run('docker', ['image', 'inspect', image])).code === 0) return image
   }
   const tarball = join(folders.base, `${suite}-${architecture}-${contents}.tar`)
   if (!existsSync(tarball)) {
-    const pull = await run('docker', ['pull', official], { timeoutMs: 300_000 })
-    if (pull.code === 0) return official
-    const missing = debianMissing() ?? (process.getuid?.() === 0 ? undefined : 'debootstrap needs root')
-    if (missing !== undefined) {
-      throw new LabError(`${official} can't be pulled (${pull.stderr.trim()}) or built on this machine: ${missing}`)
+    if ('image' in wanted) {
+      const pull = await run('docker', ['pull', wanted.image], { timeoutMs: 300_000 })
+      if (pull.code === 0) return wanted.image
+      const missing = debianMissing() ?? (process.getuid?.() === 0 ? undefined : 'debootstrap needs root')
+      if (missing !== undefined)
+        throw new LabError(
+          `${wanted.image} can't be pulled (${pull.stderr.trim()}) or built on this machine: ${missing}`,
+        )
     }
-    say(`${official} can't be pulled: building a base image from Debian's packages (about a minute)`)
-    await debootstrap(suite, tarball)
+    say(`no image of ${suite} can be pulled: building one from Debian's packages (about a minute)`)
+    await needProgram('debootstrap', 'debootstrap')
+    await debootstrap(suite, tarball, await debianMirror()).catch((error: Error) => {
+      // Mirrors drop a release some time after its end. Its main index has no expiry date.
+      if (!('archive' in wanted)) throw error
+      say(`${error.message}\ntrying ${wanted.archive}`)
+      return debootstrap(suite, tarball, wanted.archive)
+    })
   }
   await mustRun('docker', ['import', tarball, ownBase])
   return ownBase
 }
 
-async function debootstrap(suite: Suite, tarball: string): Promise<void> {
-  await needProgram('debootstrap', 'debootstrap')
+async function debootstrap(suite: Suite, tarball: string, mirror: string): Promise<void> {
   await mkdir(folders.base, { recursive: true })
   const folder = await mkdtemp(join(folders.base, '.making-'))
   try {
     const made = join(folder, 'root')
-    const args = ['--variant=minbase', `--include=${packages.join(',')}`, suite, made, await debianMirror()]
+    const args = ['--variant=minbase', `--include=${packages.join(',')}`, suite, made, mirror]
     const proxy = await debianProxy()
     await mustRun('debootstrap', args, { timeoutMs: 600_000, ...(proxy ? { env: { http_proxy: proxy } } : {}) })
     await rm(join(made, 'var/cache/apt/archives'), { recursive: true, force: true })

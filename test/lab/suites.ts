@@ -6,7 +6,8 @@ import { ubuntuUserland } from './systems/ubuntu-userland.ts'
 
 /** The systems that the hosts can run. systemd 256 boots with cgroup v1 only if it is forced to, and 258 not at all. */
 export const suites = {
-  bullseye: { image: 'debian:11', cgroupV1: 'works' },
+  // debian:11 has updates from a security archive that has ended, so apt cannot add systemd to it.
+  bullseye: { archive: 'http://archive.debian.org/debian', cgroupV1: 'works' },
   bookworm: { image: 'debian:12', cgroupV1: 'works' },
   trixie: { image: 'debian:13', cgroupV1: 'forced' },
   uutils: { system: ubuntuUserland, cgroupV1: 'forced' },
