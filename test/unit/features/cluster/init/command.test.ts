@@ -4,11 +4,13 @@ import { join } from 'node:path'
 
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 
+import { DeployError } from '#base/errors.ts'
 import { Secret } from '#base/secret.ts'
 import type { InitOptions } from '#editing/answers.ts'
 import { init } from '#features/cluster/init/command.ts'
 import { tryHosts } from '#features/cluster/init/try-hosts.ts'
 import { loadInventory } from '#inventory/load.ts'
+import * as connect from '#session/connect.ts'
 import { ed25519Pair } from '../../../../instruments/ed25519-pair.ts'
 import { factorServer, hostKey, nobodyThere } from '../../../host/ssh-server.ts'
 import { minimal, resolved } from '../../../inventory/samples.ts'
@@ -194,12 +196,12 @@ test('asks for a second factor, and names the host', async () => {
 })
 
 test('writes nothing if a host is not ready', async () => {
-  // This login fails, whether an sshd listens or not.
-  const options = { nodes: '127.0.0.1', sshUser: 'etcd-deploy-nobody', sshKey: join(directory, 'key'), try: true }
-  writeFileSync(options.sshKey, '')
-  expect([1, 3]).toContain(await initHere(options))
+  const error = new DeployError({ host: 'node1', message: 'the login was rejected' })
+  vi.spyOn(connect, 'connectToAll').mockResolvedValue(new Map([['node1', { kind: 'unreachable', error }]]))
+  expect(await initHere({ nodes: 'node1=192.0.2.1', try: true })).toBe(1)
+  expect(output.stderr).toContain('the login was rejected')
   expect(output.stderr).toContain('no inventory was written; to write it without these checks, add --no-try')
-  expect(readdirSync(directory)).toEqual(['key'])
+  expect(readdirSync(directory)).toEqual([])
 })
 
 function fail(): Promise<never> {
