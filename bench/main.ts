@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { arch, cpus, release as kernel, tmpdir, totalmem } from 'node:os'
 import { join } from 'node:path'
 
-import { programNow } from '../test/gate/where-run.ts'
+import { sourceHash } from '../test/gate/where-run.ts'
 import { buildReleasedProgram, releasedCommits } from '../test/instruments/released-program.ts'
 import { labUp } from '../test/lab/lab.ts'
 import { printError } from '../test/lab/print-error.ts'
@@ -47,7 +47,7 @@ async function bench(options: Options): Promise<void> {
     const report: Report = {
       date: new Date().toISOString(),
       machine: machine(),
-      versions: { 'etcd-deploy': await programNow(), etcd: release.version, node: process.versions.node, ...versions },
+      versions: { 'etcd-deploy': sourceHash(), etcd: release.version, node: process.versions.node, ...versions },
       rounds,
       measured,
       steps,
@@ -58,7 +58,7 @@ async function bench(options: Options): Promise<void> {
     // The published figures of small clusters come from one whole run.
     if (process.argv.length === 2) await publish({ report })
     for (const each of largeCasesOf(options)) {
-      const about = { date: new Date().toISOString(), program: await programNow() }
+      const about = { date: new Date().toISOString(), program: sourceHash() }
       const large = (await measureLarge(each, run)).map((row) => ({ ...row, ...about }))
       if (large.length > 0) process.stdout.write(`\n${largeText(large)}\n`)
       if (options.publishes) await publish({ large })

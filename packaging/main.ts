@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-import { programNow } from '../test/gate/where-run.ts'
+import { sourceHash } from '../test/gate/where-run.ts'
 import { mustRun, run } from '../test/lab/process.ts'
 import { architectures, type Architecture } from './architectures.ts'
 import { downloadNode, nodeComponent } from './node-runtime.ts'
@@ -40,7 +40,7 @@ try {
   const sums = readdirSync(packages).map((file) => `${sha256(join(packages, file))}  ${file}\n`)
   writeFileSync(join(packages, 'SHA256SUMS'), sums.join(''))
   // The tests refuse packages of an older program.
-  writeFileSync(join(packages, '.program'), await programNow())
+  writeFileSync(join(packages, '.program'), sourceHash())
   console.log(`packages/:\n${sums.join('')}`)
 } finally {
   rmSync(work, { recursive: true, force: true })

@@ -29,11 +29,11 @@ export class FaultCluster {
     return this.#site
   }
 
-  /** From now on, hosts and controller are on loop devices, so that their power can be cut. */
-  moveToDisks(): void {
-    if (this.#isOnDisks) return
+  /** Chooses whether hosts and controller are on loop devices, so that their power can be cut. */
+  useDisks(isOnDisks: boolean): void {
+    if (this.#isOnDisks === isOnDisks) return
     this.forget()
-    this.#isOnDisks = true
+    this.#isOnDisks = isOnDisks
     this.#expectedFiles = undefined
   }
 

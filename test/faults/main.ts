@@ -2,11 +2,15 @@ import { parseArgs } from 'node:util'
 
 import manifest from '../../package.json' with { type: 'json' }
 import { labNumbers } from '../gate/lab.ts'
-import { passedBefore } from '../gate/passed-before.ts'
 import { disksMissing } from '../lab/disks.ts'
 import { printError } from '../lab/print-error.ts'
 import { LabError } from '../lab/process.ts'
 import { prepareReleases } from '../lab/releases/prepare.ts'
+import { byPriority } from '../results/priority.ts'
+import { readResults } from '../results/record.ts'
+import { openRecorder } from '../results/recorder.ts'
+import { allTests } from '../results/required.ts'
+import { inShard, parseShard, type Shard } from '../results/shards.ts'
 import temporaryFolder from '../temporary-folder.ts'
 import { FaultLab } from './fault-lab.ts'
 import { cutsPower, faultNames, type FaultName } from './faults.ts'
@@ -15,18 +19,19 @@ import { operations } from './operations.ts'
 import { writePage } from './page.ts'
 import { runRelease } from './release.ts'
 import { runTrials, summaryText, type Outcome, type Running } from './run-trials.ts'
-import { usualTrials, type Trial } from './trials.ts'
+import { releaseTrialId, trialId, usualTrials, type Trial } from './trials.ts'
 
-const usage = `npm run test:faults -- [--operation NAME]… [--fault NAME]… [--event N] [--once] [--minutes N] [--resume] [--release]
+const usage = `npm run test:faults -- [--operation NAME]… [--fault NAME]… [--event N] [--once] [--minutes N] [--resume] [--shard I/N] [--release]
 Kills every operation at each of its changes, tries the other faults on a few operations, and writes docs/faults.md.
-Uses labs 1 and 2, or the one in LAB. A run of a part does not write the page.
+Uses labs 1 and 2, or the one in LAB. Saves each result in test/results/latest.json. A run of a part does not write the page.
   --operation  ${operations.map(nameOf).join(', ')}
                (a command selects all its variants, unless it is the name of an operation)
   --fault      ${faultNames.join(', ')}
   --event      a single fault at this event (the first is 1)
   --once       do not repeat a trial that fails
-  --minutes    start no trial after this time; those that are left count as failed
-  --resume     leave out the trials that have passed since the last whole run without this flag began
+  --minutes    take failures and the oldest passes first, and start no trial after this time; those that are left count as failed
+  --resume     leave out the trials that have passed on this source
+  --shard      only this share of the trials
   --release    one more fault on each operation, which the version in package.json chooses`
 
 process.on('exit', temporaryFolder())
@@ -52,6 +57,7 @@ async function main(): Promise<void> {
       fault: list,
       event: text,
       minutes: text,
+      shard: text,
       once: flag,
       resume: flag,
       release: flag,
@@ -63,7 +69,8 @@ async function main(): Promise<void> {
   const faults = values.fault?.map(faultNamed) ?? faultNames
   const event = values.event === undefined ? undefined : numberOf('event', values.event)
   const minutes = values.minutes === undefined ? Infinity : numberOf('minutes', values.minutes)
-  const isPart = (values.operation ?? values.fault ?? event) !== undefined
+  const shard = values.shard === undefined ? undefined : parseShard(values.shard)
+  const isPart = (values.operation ?? values.fault ?? event ?? shard) !== undefined
   const isWanted = (trial: Trial): boolean => faults.includes(trial.fault)
   const trials =
     event === undefined
@@ -71,10 +78,8 @@ async function main(): Promise<void> {
       : named.flatMap((each) => faults.map((fault) => ({ operation: nameOf(each), fault, event })))
 
   const startedMs = Date.now()
-  const passed = await passedBefore<Outcome>(values.release ? 'release-faults' : 'faults', {
-    resumes: values.resume,
-    isPart,
-  })
+  const recorder = await openRecorder(allTests())
+  const idOf = values.release ? releaseTrialId : trialId
   const noDisks = !values.release && trials.some(({ fault }) => cutsPower(fault)) ? await disksMissing() : undefined
   if (noDisks !== undefined) throw new LabError(`the power cannot be cut: ${noDisks}\nchoose other faults with --fault`)
   await prepareReleases(console.log)
@@ -84,7 +89,8 @@ async function main(): Promise<void> {
   const running: Running = {
     labs,
     untilMs,
-    passed,
+    passOf: (trial) => (values.resume ? recorder.passOf(idOf(trial)) : undefined),
+    save: (trial, measured) => recorder.save(idOf(trial), measured),
     repeats: !values.once,
     isVerbose: isPart,
     mustHit: true,
@@ -92,13 +98,27 @@ async function main(): Promise<void> {
   }
   let outcomes: Outcome[]
   if (values.release) {
-    outcomes = await runRelease({ seed: manifest.version, operations: named.map(nameOf), isWanted }, running)
+    const counting = named.map((each): Trial => ({ operation: nameOf(each), fault: 'none' }))
+    const chosen = trialsToRun(counting, idOf, { shard, minutes }).map(({ operation }) => operation)
+    outcomes = await runRelease({ seed: manifest.version, operations: chosen, isWanted }, running)
   } else {
-    outcomes = await runTrials(trials, running)
+    outcomes = await runTrials(trialsToRun(trials, idOf, { shard, minutes }), running)
     if (!isPart) await writePage(outcomes)
   }
-  console.log(summaryText(outcomes))
+  console.log(`${summaryText(outcomes)}\n${recorder.standing()}`)
   process.exitCode = outcomes.some(({ failure }) => failure !== undefined) ? 1 : 0
+}
+
+/** Without a time limit the trials keep their order, in which the labs move to loop devices only once. */
+function trialsToRun(
+  trials: readonly Trial[],
+  idOf: (trial: Trial) => string,
+  { shard, minutes }: { shard: Shard | undefined; minutes: number },
+): Trial[] {
+  const [all, results] = [trials.map((trial) => ({ id: idOf(trial), trial })), readResults()]
+  const own = shard === undefined ? all : inShard(all, results, shard)
+  const ordered = minutes === Infinity ? own : byPriority(own, results, { seconds: minutes * 60 * labs.length })
+  return ordered.map(({ trial }) => trial)
 }
 
 /** `isAsked`: a fault that usually does not hit one of these operations hits it at an early event. */

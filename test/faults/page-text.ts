@@ -4,7 +4,7 @@ import { notRun, type Outcome } from './run-trials.ts'
 export function pageText(outcomes: readonly Outcome[], about: readonly string[]): string {
   const failed = outcomes.filter(({ failure }) => failure !== undefined).length
   const [chains, others] = [outcomes.filter(isChain), outcomes.filter((each) => !isChain(each))]
-  const kills = chains.reduce((total, { hits }) => total + hits.length, 0)
+  const kills = chains.reduce((total, { hits }) => total + hits, 0)
   const summary = [
     `Killed: ${listOf(chains.map(({ trial }) => `\`${trial.operation.replace(/:.*/, '')}\``))}`,
     `Other faults: ${listOf(others.map(({ trial }) => trial.fault))}`,

@@ -31,7 +31,7 @@ export async function runTrial(cluster: FaultCluster, trial: Trial): Promise<Res
   const done: Done = { runs: [], hits: [] }
   let failure: string | undefined
   try {
-    if (cutsPower(trial.fault)) cluster.moveToDisks()
+    cluster.useDisks(cutsPower(trial.fault))
     await cluster.readyFor(operation)
     await runUnderLoad({ cluster, operation, trial, load, ...done })
     if (operation.leavesOther) cluster.forget()

@@ -1,9 +1,11 @@
 import { runOnLabs } from '../gate/on-labs.ts'
-import type { PassedBefore } from '../gate/passed-before.ts'
+import type { Measured } from '../results/record.ts'
 import { repeating, trialName, type Result, type Trial } from './trials.ts'
 
-export interface Outcome extends Result {
+export interface Outcome extends Omit<Result, 'hits'> {
   trial: Trial
+  /** The number of faults. */
+  hits: number
   /** Why the first attempt failed, if the second one passed. */
   unstable?: string
 }
@@ -22,15 +24,16 @@ export interface Running {
   /** No trial starts or is repeated after this time. Those that are left count as failed. */
   untilMs: number
   say(text: string): void
-  passed?: PassedBefore<Outcome> | undefined
+  /** Returns the earlier result of a trial that need not run again. */
+  passOf?(trial: Trial): Measured | undefined
+  save?(trial: Trial, measured: Measured): void
 }
 
 /** Each lab takes the next trial as soon as it is free. Returns the outcomes in the order of the trials. */
 export async function runTrials(trials: readonly Trial[], running: Running): Promise<Outcome[]> {
   const attempts = await runOnLabs(trials, {
     labs: running.labs,
-    // An unstable trial must not look like a success to a resumed run.
-    run: (trial, lab, isRepetition) => attempt(lab, trial, isRepetition ? { ...running, passed: undefined } : running),
+    run: (trial, lab, isRepetition) => attempt(lab, trial, running, isRepetition),
     needsRepetition: ({ failure }: Outcome) => running.repeats && failure !== undefined,
   })
   return attempts.map(({ first, repeated }) => {
@@ -49,17 +52,25 @@ export function summaryText(outcomes: readonly Outcome[]): string {
   ].join('\n')
 }
 
-async function attempt(lab: Running['labs'][number], trial: Trial, running: Running): Promise<Outcome> {
-  const earlier = running.passed?.get(trialName(trial))
-  if (earlier !== undefined) return earlier
-  if (Date.now() >= running.untilMs) return { trial, seconds: 0, hits: [], events: 0, failure: notRun }
-  const outcome: Outcome = { trial, ...(await lab.run(trial)) }
-  const { seconds, hits } = outcome
+async function attempt(
+  lab: Running['labs'][number],
+  trial: Trial,
+  running: Running,
+  isRepetition: boolean,
+): Promise<Outcome> {
+  const earlier = running.passOf?.(trial)
+  if (earlier !== undefined)
+    return { trial, seconds: earlier.seconds, hits: earlier.hits ?? 0, events: earlier.events ?? 0 }
+  if (Date.now() >= running.untilMs) return { trial, seconds: 0, hits: 0, events: 0, failure: notRun }
+  const result = await lab.run(trial)
+  const { seconds, hits, events } = result
+  const outcome: Outcome = { trial, ...result, hits: hits.length }
   if (running.mustHit && trial.fault !== 'none' && hits.length === 0) outcome.failure ??= 'the fault did not happen'
   const { failure } = outcome
   const moments = failure !== undefined || running.isVerbose ? hits.map((hit) => `    ${hit}`) : []
   const line = `${failure === undefined ? '✓' : '✗'} ${trialName(trial)}: hit ${hits.length} times in ${seconds} s`
   running.say([line, ...moments, ...(failure === undefined ? [] : [failure])].join('\n'))
-  if (failure === undefined) running.passed?.add(trialName(trial), outcome)
+  const passed = isRepetition ? 'unstable' : 'passed'
+  running.save?.(trial, { outcome: failure === undefined ? passed : 'failed', seconds, hits: hits.length, events })
   return outcome
 }

@@ -83,6 +83,16 @@ export function trialName({ operation, fault, event }: Trial): string {
   return [operation, fault, ...(event === undefined ? [] : [`event ${event}`])].join(' · ')
 }
 
+/** The key of a trial in the record of results. */
+export function trialId(trial: Trial): string {
+  return `faults ${trialName(trial)}`
+}
+
+/** The event is left out, as it is drawn from a count that varies. */
+export function releaseTrialId({ operation, fault }: Trial): string {
+  return `release-faults ${trialName({ operation, fault })}`
+}
+
 /** Returns the command that repeats this trial. */
 export function repeating({ operation, fault, event }: Trial): string {
   const at = event === undefined ? '' : ` --event ${event}`

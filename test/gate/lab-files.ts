@@ -10,7 +10,7 @@ export interface LabRun {
   /** At this time the running files are ended. */
   untilMs?: number | undefined
   once?: boolean
-  onPassed?(result: FileResult): void
+  onResult(result: FileResult, isRepetition: boolean): void
 }
 
 /** A failure just before the end of the time must not decide the run without its repetition. */
@@ -19,7 +19,7 @@ const repetitionMs = 4 * 60_000
 /** Runs files of integration tests on the labs. Prints a line for each, and the whole output of those that fail. */
 export async function runLabFiles(
   files: readonly string[],
-  { labs, env, untilMs, once = false, onPassed }: LabRun,
+  { labs, env, untilMs, once = false, onResult }: LabRun,
 ): Promise<Outcome> {
   const interrupted = new AbortController()
   const interrupt = (): void => interrupted.abort()
@@ -49,8 +49,7 @@ export async function runLabFiles(
     const seconds = (performance.now() - begun) / 1000
     const result = asOneFile({ file, seconds }, parts)
     if (result.failed > 0) console.log(output)
-    // An unstable or skipped file must not look like a success to a resumed run.
-    else if (!isRepetition && result.passed > 0) onPassed?.(result)
+    onResult(result, isRepetition)
     console.log(`${markOf(result)} ${seconds.toFixed(0).padStart(4)} s  ${file}: ${countsText(result)}`)
     // A failed test may have left hosts frozen or cut off, which would fail the next file too.
     if (result.failed > 0) await reset(lab)

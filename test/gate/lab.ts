@@ -10,6 +10,7 @@ import { LabError, mustRun } from '../lab/process.ts'
 import { defaultSuite, type Suite } from '../lab/suites.ts'
 
 const labProgram = join(import.meta.dirname, '../lab/main.ts')
+const signalMembers = join(import.meta.dirname, '../lab/signal-members.ts')
 
 /** Tests wait much, so two labs run side by side, unless LAB names one. More would make a small machine miss deadlines. */
 export const labNumbers = process.env['LAB'] ? [labNumber] : [1, 2]
@@ -63,11 +64,11 @@ export class Labs {
       this.#hostsBefore.delete(lab)
       const engine = !this.#hadEngine && this.#hostsBefore.size === 0 ? ['--engine'] : []
       const added = allHosts.filter((name) => !before.includes(name))
-      if (added.length === 0) continue
-      spawnSync(process.execPath, [labProgram, 'down', ...(before.length === 0 ? engine : added)], {
-        env: { ...process.env, LAB: String(lab) },
-        stdio: 'inherit',
-      })
+      const options = { env: { ...process.env, LAB: String(lab) }, stdio: 'inherit' } as const
+      if (added.length > 0)
+        spawnSync(process.execPath, [labProgram, 'down', ...(before.length === 0 ? engine : added)], options)
+      // The hosts that remain may have the demo's cluster.
+      if (before.length > 0) spawnSync(process.execPath, [signalMembers, 'CONT'], options)
     }
   }
 }
@@ -77,8 +78,12 @@ export function labCommand(lab: number, args: readonly string[]): Promise<string
   return mustRun(process.execPath, [labProgram, ...args], { env: { LAB: String(lab) } })
 }
 
+/**
+ * Each file of tests resets only the hosts that it needs. On the others, members would keep connecting to their former peers: `status`
+ * reports them as rejected clients, and their attempts can overload the machine.
+ */
 export function freezeMembers(lab: number): Promise<string> {
-  return mustRun(process.execPath, [join(labProgram, '../freeze-members.ts')], { env: { LAB: String(lab) } })
+  return mustRun(process.execPath, [signalMembers, 'STOP'], { env: { LAB: String(lab) } })
 }
 
 /** A host with etcd uses 6 instances when it is idle, and the machine needs its own. Linux allows 128 by default. */

@@ -1,43 +1,30 @@
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
-import { parseArgs } from 'node:util'
 
 import { nodes } from '../lab/hosts.ts'
+import { printError } from '../lab/print-error.ts'
 import { prepareReleases } from '../lab/releases/prepare.ts'
 import { defaultSuite, type Suite } from '../lab/suites.ts'
+import { ciRunNumber } from '../results/ci-run.ts'
+import { byPriority } from '../results/priority.ts'
+import { readResults } from '../results/record.ts'
+import { openRecorder } from '../results/recorder.ts'
+import { inShard } from '../results/shards.ts'
 import { runLabFiles } from './lab-files.ts'
 import { Labs, labNumbers } from './lab.ts'
-import { inOrder, recentlyChanged, turnOfCommit } from './order.ts'
-import { partsOf } from './parts.ts'
-import { passedBefore } from './passed-before.ts'
-import type { FileResult } from './reporter.ts'
+import { parseOptions, usage, type Options } from './options.ts'
+import { partId, type Part } from './parts.ts'
+import { incompleteFiles } from './schedule.ts'
 import { shellScripts } from './shell-scripts.ts'
 import { shellcheck } from './shellcheck.ts'
-import { npmScript, stage, total, type Counts } from './stage.ts'
+import { npmScript, outcomeOf, stage, total, type Counts } from './stage.ts'
 import { summaryText, type Summary } from './summary.ts'
-import { everyCommand, fullFiles, otherSuites, promises, releaseFiles } from './tiers.ts'
+import { everyCommand, fullFiles, labTestId, labTests, otherSuites, releaseFiles } from './tiers.ts'
 import { runProject } from './vitest.ts'
 import { isPackaged } from './where-run.ts'
 
-// Words limit the integration tests to files with one of them in the path: `npm run test:full -- backups`.
-const { values, positionals: words } = parseArgs({
-  options: {
-    full: { type: 'boolean', default: false },
-    release: { type: 'boolean', default: false },
-    // Leaves out what `npm test` has just done.
-    rest: { type: 'boolean', default: false },
-    // Runs only these parts, such as `unit,programs`.
-    only: { type: 'string' },
-    // Leaves out the integration tests that have passed since the last run without this flag began.
-    resume: { type: 'boolean', default: false },
-    // Does not repeat a file of integration tests that fails.
-    once: { type: 'boolean', default: false },
-    // Ends the integration tests after this time.
-    minutes: { type: 'string' },
-  },
-  allowPositionals: true,
-})
-const untilMs = values.minutes === undefined ? undefined : Date.now() + Number(values.minutes) * 60_000
+const options = optionsOrExit()
+const { words, parts, untilMs, shard } = options
 const ci = !['', '0', 'false', undefined].includes(process.env['CI'])
 const root = join(import.meta.dirname, '../..')
 process.env['PATH'] = `${join(root, 'node_modules/.bin')}:${process.env['PATH']}`
@@ -46,8 +33,7 @@ process.chdir(root)
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(130))
 
 const summary: Summary = { stages: [], skipped: [], results: [], unstable: [], notRun: [] }
-const isLong = values.full || values.release
-const parts = partsOf(values)
+const isLong = options.full || options.release
 // `npm test` needs only one lab, and leaves the first one to the demo's cluster.
 const labs = new Labs(
   isLong ? { labs: labNumbers, hosts: nodes.length } : { labs: labNumbers.slice(-1), hosts: everyCommand.hosts },
@@ -56,22 +42,44 @@ const labs = new Labs(
 const whyNoLab = parts.includes('lab') ? labs.decide(console.log) : undefined
 if (whyNoLab !== undefined) console.log(`The tests on the lab's hosts are left out. ${whyNoLab}`)
 
-const passed = await passedBefore<FileResult>(values.release ? 'release' : 'full', {
-  resumes: values.resume,
-  isPart: words.length > 0 || !isLong || !parts.includes('lab'),
-})
-// This clears the fault trials of an earlier run, in case this one is interrupted before them.
-if (values.release && !values.resume) await passedBefore('release-faults', { resumes: false, isPart: words.length > 0 })
+// `npm test` leaves the clone unchanged.
+const recorder = isLong ? await openRecorder((await import('../results/required.ts')).allTests()) : undefined
+const resultsBefore = readResults()
 
-if (parts.includes('static')) await staticChecks()
-if (!values.rest) await check('build', () => npmScript('build'))
-if (parts.includes('unit')) await check('unit tests', () => vitestProject('unit*'))
-if (parts.includes('programs')) await programTests()
-else if (parts.includes('unit')) await check('simulation', () => npmScript('test:simulation', '--sample'))
-if (parts.includes('lab')) await labTests()
+await runPart('static', staticChecks)
+await check('build', () => npmScript('build'))
+await runPart('unit', () => check('unit tests', () => vitestProject('unit*')))
+await runPart('programs', programTests)
+if (parts.includes('unit') && !parts.includes('programs'))
+  await check('simulation', () => npmScript('test:simulation', '--sample'))
+if (parts.includes('lab')) await testsOnLab()
 labs.cleanUp()
 console.log(`\n${summaryText(summary)}`)
+if (recorder !== undefined) console.log(recorder.standing())
 process.exitCode = isGreen() ? 0 : 1
+
+function optionsOrExit(): Options {
+  try {
+    const parsed = parseOptions(process.argv.slice(2))
+    if (!parsed.help) return parsed
+    console.log(usage)
+  } catch (error) {
+    process.exitCode = printError(error, usage)
+  }
+  return process.exit()
+}
+
+async function runPart(part: Part, work: () => Promise<unknown>): Promise<void> {
+  if (!parts.includes(part) || isLeftOut(partId(part))) return
+  const [first, begunMs] = [summary.stages.length, Date.now()]
+  await work()
+  const outcome = outcomeOf(total(summary.stages.slice(first)))
+  recorder?.save(partId(part), { outcome, seconds: (Date.now() - begunMs) / 1000 })
+}
+
+function isLeftOut(id: string): boolean {
+  return options.resume && recorder?.passOf(id) !== undefined
+}
 
 function isGreen(): boolean {
   return total(summary.stages).failed === 0
@@ -101,54 +109,69 @@ async function programTests(): Promise<void> {
   await check('simulation', () => npmScript('test:simulation'))
 }
 
-async function labTests(): Promise<void> {
+async function testsOnLab(): Promise<void> {
   if (!isGreen()) return void summary.skipped.push('integration tests: fix the failures above first')
   if ((await check('lab', startLab)).passed === 0) return
   const ready = await check('etcd releases', () => releases(isLong ? undefined : everyCommand.releases))
-  if (ready.passed > 0 && isGreen()) await (values.release ? releaseTests() : integrationTests())
+  if (ready.passed > 0 && isGreen()) await (options.release ? releaseTests() : integrationTests())
 }
 
 async function integrationTests(): Promise<void> {
-  const others = fullFiles().filter((file) => file !== everyCommand.file && !promises.includes(file))
-  const files = [
-    ...(values.rest ? [] : [everyCommand.file]),
-    ...(values.full ? [...promises, ...inOrder(others, await recentlyChanged(), await turnOfCommit())] : []),
-  ]
-  await check('integration tests', () => labFiles(files))
+  const files = fullFiles().filter((file) => (file === everyCommand.file ? !options.rest : options.full))
+  await check('integration tests', () => labFiles('full', files))
 }
 
 async function releaseTests(): Promise<void> {
   const needsPackages = chosen(releaseFiles()).some((file) => file.includes('/packaging/'))
   if (needsPackages && !(await isPackaged())) await check('packages', () => npmScript('package'))
-  await check('further cases', () => labFiles(releaseFiles(), defaultSuite, { RELEASE: '1' }))
+  await check('further cases', () => labFiles('release', releaseFiles(), defaultSuite, { RELEASE: '1' }))
   for (const [suite, files] of Object.entries(otherSuites))
-    await check(`hosts of ${suite}`, () => labFiles(files, suite as Suite))
+    await check(`hosts of ${suite}`, () => labFiles(suite, files, suite as Suite))
   await labs.useSuite(defaultSuite)
   if (words.length === 0 && untilMs === undefined) await check('further faults', furtherFaults)
 }
 
 async function furtherFaults(): Promise<Counts> {
-  const args = ['test/faults/main.ts', '--release', ...(values.resume ? ['--resume'] : [])]
+  const args = ['test/faults/main.ts', '--release', ...(options.resume ? ['--resume'] : [])]
+  if (shard !== undefined) args.push('--shard', `${shard.number}/${shard.of}`)
   const { status } = spawnSync(process.execPath, args, { stdio: 'inherit' })
   return { passed: status === 0 ? 1 : 0, failed: status === 0 ? 0 : 1, skipped: 0 }
 }
 
-async function labFiles(files: readonly string[], suite: Suite = defaultSuite, env = {}): Promise<Counts> {
-  const earlier = chosen(files).flatMap((file) => passed.get(`${suite} ${file}`) ?? [])
-  const open = chosen(files).filter((file) => passed.get(`${suite} ${file}`) === undefined)
+async function labFiles(
+  tier: string,
+  files: readonly string[],
+  suite: Suite = defaultSuite,
+  env = {},
+): Promise<Counts> {
+  const open = await filesToRun(tier, files)
   if (suite !== defaultSuite && open.length > 0) await labs.useSuite(suite)
-  const onPassed = (result: FileResult): void => passed.add(`${suite} ${result.file}`, result)
-  const { results, unstable, notRun } = await runLabFiles(open, {
+  const outcome = await runLabFiles(open, {
     labs: labs.numbers,
     env,
-    onPassed,
     untilMs,
-    once: values.once,
+    once: options.once,
+    onResult: (result, isRepetition) =>
+      recorder?.save(labTestId(tier, result.file), {
+        outcome: outcomeOf(result, isRepetition),
+        seconds: result.seconds,
+      }),
   })
-  summary.results.push(...earlier, ...results)
-  summary.unstable.push(...unstable)
-  summary.notRun.push(...notRun)
-  return total([...earlier, ...results])
+  summary.results.push(...outcome.results)
+  summary.unstable.push(...outcome.unstable)
+  summary.notRun.push(...outcome.notRun)
+  const incomplete = shard === undefined ? [] : incompleteFiles(outcome)
+  for (const file of incomplete) console.log(`✗ ${file} belongs to this shard, but has not run completely`)
+  return total([...outcome.results, { passed: 0, failed: incomplete.length, skipped: 0 }])
+}
+
+async function filesToRun(tier: string, files: readonly string[]): Promise<string[]> {
+  const all = labTests(tier, chosen(files))
+  const open = (shard === undefined ? all : inShard(all, resultsBefore, shard)).filter(({ id }) => !isLeftOut(id))
+  const seconds = (((untilMs ?? Infinity) - Date.now()) / 1000) * labs.numbers.length
+  const ciRun = ci && untilMs !== undefined ? await ciRunNumber() : undefined
+  if (ciRun !== undefined) console.log(`This is run ${ciRun} of CI.`)
+  return byPriority(open, resultsBefore, { seconds, ciRun }).map(({ file }) => file)
 }
 
 function chosen(files: readonly string[]): string[] {

@@ -25,10 +25,7 @@ export async function runOnLabs<Job, Lab, Result>(
   type Turn = { job: Job; index: number; isAlone: boolean }
   const attempts: Attempts<Job, Result>[] = []
   const running = new Map<Lab, { turn: Turn; ended: Promise<unknown> }>()
-  // The jobs that run alone come first, so that no lab waits for the other to become idle.
-  const waiting = jobs
-    .map((job, index): Turn => ({ job, index, isAlone: rules.isAlone?.(job) ?? false }))
-    .toSorted((a, b) => Number(b.isAlone) - Number(a.isAlone))
+  const waiting = jobs.map((job, index): Turn => ({ job, index, isAlone: rules.isAlone?.(job) ?? false }))
 
   async function run({ job, index }: Turn, lab: Lab): Promise<void> {
     const before = attempts[index]

@@ -1,4 +1,7 @@
-const allParts = ['static', 'unit', 'programs', 'lab'] as const
+import { LabError } from '../lab/process.ts'
+
+export const partsWithoutHosts = ['static', 'unit', 'programs'] as const
+const allParts = [...partsWithoutHosts, 'lab'] as const
 export type Part = (typeof allParts)[number]
 
 interface Flags {
@@ -8,6 +11,11 @@ interface Flags {
   only?: string | undefined
 }
 
+/** The key of a part in the record of results. */
+export function partId(part: Part): string {
+  return `without-hosts ${part}`
+}
+
 /** Returns the parts that a run with these flags has. */
 export function partsOf({ full, release, rest, only }: Flags): Part[] {
   const isWhole = !release && !rest
@@ -15,5 +23,5 @@ export function partsOf({ full, release, rest, only }: Flags): Part[] {
   const parts = allParts.filter((part) => has[part])
   const chosen = only?.split(',') ?? parts
   if (chosen.every((name) => parts.some((part) => part === name))) return parts.filter((part) => chosen.includes(part))
-  throw new Error(`--only ${only}: this run has the parts ${parts.join(', ')}`)
+  throw new LabError(`--only ${only}: this run has the parts ${parts.join(', ')}`)
 }

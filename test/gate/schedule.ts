@@ -1,5 +1,6 @@
 import { runOnLabs } from './on-labs.ts'
 import type { FileResult } from './reporter.ts'
+import { outcomeOf } from './stage.ts'
 
 export interface Schedule {
   /** Files run side by side, one in each lab. */
@@ -26,8 +27,7 @@ export async function runFiles(files: readonly string[], schedule: Schedule): Pr
     run: async (file, lab, isRepetition) =>
       schedule.timeIsUp.aborted && !isRepetition ? undefined : schedule.run(file, lab, isRepetition),
     needsRepetition: (result) => schedule.once !== true && result !== undefined && result.failed > 0,
-    // Such a file judges latencies or emulates a machine, and the load of another lab would fail it.
-    isAlone: (file) => file.includes('.alone.'),
+    isAlone: runsAlone,
     // inventory.example.ts has the addresses of the first lab.
     needsFirstLab: (file) => file.endsWith('.first-lab.test.ts'),
   })
@@ -38,6 +38,16 @@ export async function runFiles(files: readonly string[], schedule: Schedule): Pr
     else noteRepetition(outcome, first, repeated)
   }
   return outcome
+}
+
+/** The files that were not run, or of which a test was skipped. */
+export function incompleteFiles({ results, notRun }: Outcome): string[] {
+  return [...notRun, ...results.filter((result) => outcomeOf(result) === 'skipped').map(({ file }) => file)]
+}
+
+/** Such a file judges latencies or emulates a machine, and the load of another lab would fail it. */
+export function runsAlone(file: string): boolean {
+  return file.includes('.alone.')
 }
 
 /** A repetition counts only if it has run tests and all have passed. */

@@ -1,5 +1,7 @@
 import { spawn } from 'node:child_process'
 
+import type { Measured } from '../results/record.ts'
+
 export interface Counts {
   passed: number
   failed: number
@@ -27,6 +29,13 @@ export function stageLine({ name, seconds, ...counts }: Stage): string {
 
 export function markOf({ passed, failed }: Counts): string {
   return failed > 0 ? '✗' : passed > 0 ? '✓' : '–'
+}
+
+/** One skipped test keeps all from counting as passed. */
+export function outcomeOf({ passed, failed, skipped }: Counts, isRepetition = false): Measured['outcome'] {
+  if (failed > 0) return 'failed'
+  if (skipped > 0 || passed === 0) return isRepetition ? 'failed' : 'skipped'
+  return isRepetition ? 'unstable' : 'passed'
 }
 
 /** Mentions skipped tests only if there are any. */

@@ -1,31 +1,42 @@
 import { globSync, readFileSync } from 'node:fs'
 
 import { importsIn, type Import } from '../imports/read.ts'
+import type { Test } from '../results/record.ts'
+import { runsAlone } from './schedule.ts'
+import { hashOfFiles } from './where-run.ts'
 
 /** `npm test` runs this file, which uses each command once. It needs only these hosts and releases. */
 export const everyCommand = { file: pathOf('every-command'), hosts: 3, releases: ['3.6.17', '3.7.4'] }
 
-/** The promises that only real hosts can show. `test:full` begins with them, so that a run with a time limit reaches them. */
-export const promises = [
-  'cluster/up',
-  'cluster/settings',
-  'cluster/secrets',
-  'cluster/refusals',
-  'cluster/interrupted',
-  'cluster/power-cut',
-  'host/lock',
-  'recovery/locks',
-  'clients/cut-off',
-].map(pathOf)
+export interface LabTest extends Test {
+  file: string
+}
+
+/** A file has a result for each `tier` that runs it: `full`, `release`, or another suite. */
+export function labTests(tier: string, files: readonly string[]): LabTest[] {
+  return files.map((file) => ({
+    id: labTestId(tier, file),
+    file,
+    fileHash: hashOfFiles([file]),
+    isAlone: runsAlone(file),
+  }))
+}
+
+export function labTestId(tier: string, file: string): string {
+  return `${tier} ${file.replace(/^test\/integration\/(.*)\.test\.ts$/, '$1')}`
+}
 
 /** The files of `npm run test:full`. */
 export function fullFiles(): string[] {
   return allFiles().filter((file) => !file.endsWith('.release.test.ts'))
 }
 
-/** The files that test more in `npm run test:release`. */
+/** The files that test more in `npm run test:release`, on the usual hosts. */
 export function releaseFiles(): string[] {
-  return allFiles().filter((file) => file.endsWith('.release.test.ts') || asksForTier(file))
+  const elsewhere = Object.values(otherSuites).flat()
+  return allFiles().filter((file) =>
+    file.endsWith('.release.test.ts') ? !elsewhere.includes(file) : asksForTier(file),
+  )
 }
 
 /** These commands depend most on the host's systemd. down.test.ts also tests `restart`, and settings.test.ts the rolling restart of `up`. */
@@ -33,7 +44,7 @@ const ofSystemd = [
   'cluster/up',
   'cluster/settings',
   'cluster/down',
-  'certificates/rotate-certs',
+  'certificates/rotate-certs.alone',
   'distributions/static-releases.release',
 ]
 

@@ -1,27 +1,39 @@
 import { createHash } from 'node:crypto'
+import { globSync, readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { cpus, release, totalmem } from 'node:os'
+import { join, relative } from 'node:path'
 
 import { run } from '../lab/process.ts'
 
-/** Returns the tested commit, with `-dirty` if files differ from it. */
-export function commitNow(): Promise<string> {
-  return outputOf('git', ['describe', '--always', '--dirty', '--exclude=*'])
+const repository = join(import.meta.dirname, '../..')
+
+/** Returns the tested commit, with `-dirty` if other files than the record of results differ from it. */
+export async function commitNow(): Promise<string> {
+  const changed = await outputOf('git', ['status', '--porcelain', '--', ':(top,exclude)test/results/latest.json'])
+  return `${await outputOf('git', ['rev-parse', '--short=8', 'HEAD'])}${changed === '' ? '' : '-dirty'}`
 }
 
-/** Returns a hash of the shipped files. Changes of tests and docs do not affect it. */
-export async function programNow(): Promise<string> {
-  const parts = ['src', 'playbooks', 'bin', 'packaging', 'package-lock.json']
-  const tree = await outputOf('git', ['ls-tree', 'HEAD', ...parts])
-  const changed = await outputOf('git', ['diff', 'HEAD', '--', ...parts])
-  const sum = createHash('sha256').update(`${tree}${changed}`).digest('hex').slice(0, 12)
-  return changed === '' ? sum : `${sum}-dirty`
+/** Returns a hash of the files that the product is built from, committed or not. Tests and docs do not affect it. */
+export function sourceHash(root = repository): string {
+  const patterns = ['{src,playbooks,bin,packaging}/**/*', 'package{,-lock}.json', 'tsconfig{,.build}.json']
+  const files = globSync(patterns, { cwd: root, withFileTypes: true }).filter((entry) => entry.isFile())
+  return hashOfFiles(
+    files.map(({ parentPath, name }) => relative(root, join(parentPath, name))),
+    root,
+  )
+}
+
+export function hashOfFiles(paths: readonly string[], root = repository): string {
+  const hash = createHash('sha256')
+  for (const path of paths.toSorted()) hash.update(`\0${path}\0`).update(readFileSync(join(root, path)))
+  return hash.digest('hex').slice(0, 12)
 }
 
 /** Whether `npm run package` has written `packages/` from the present program. */
 export async function isPackaged(): Promise<boolean> {
   const packaged = await readFile(new URL('../../packages/.program', import.meta.url), 'utf8').catch(() => undefined)
-  return packaged === (await programNow())
+  return packaged === sourceHash()
 }
 
 /** Describes the machine for generated pages. */

@@ -32,6 +32,7 @@ export interface Report {
   hash: Examined['hash']
   /** The reasons of failed writes. */
   errors: string[]
+  readErrors: string[]
   /** Violations of etcd's guarantees. The list must be empty, but failed writes are not in it. */
   problems: string[]
 }
@@ -66,6 +67,7 @@ export function reportOf(history: OperationRecord[], { contents, hash, problems 
     ...longestGap(history, facts.seconds * 1000),
     hash,
     errors: [...new Set(failedWrites.map(({ error }) => error))],
+    readErrors: [...new Set(failedReads.map(({ error }) => error))],
     problems: [...judged, ...some(broken), ...mixed, ...problems],
   }
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 
-import { programNow } from '../../../test/gate/where-run.ts'
+import { sourceHash } from '../../../test/gate/where-run.ts'
 import { newSite } from '../../../test/integration/support/site.ts'
 import { cache } from '../../../test/lab/folders.ts'
 import { labReset, labUp } from '../../../test/lab/lab.ts'
@@ -35,7 +35,7 @@ try {
 }
 
 async function trial(gibibytes: number, release: Release): Promise<void> {
-  const about = { gibibytes, version: release.version, program: await programNow() }
+  const about = { gibibytes, version: release.version, program: sourceHash() }
   const megabytes = Math.ceil((gibibytes * 2 ** 30) / 1e6 / keptShare)
   const logs = join(cache, 'bench/trial')
   rmSync(logs, { recursive: true, force: true })

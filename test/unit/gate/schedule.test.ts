@@ -3,10 +3,10 @@ import { setImmediate as tick } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 
 import type { FileResult } from '../../gate/reporter.ts'
-import { runFiles } from '../../gate/schedule.ts'
-import { total } from '../../gate/stage.ts'
+import { incompleteFiles, runFiles } from '../../gate/schedule.ts'
+import { outcomeOf, total } from '../../gate/stage.ts'
 
-type Counts = [passed: number, failed: number] | 'ended'
+type Counts = [passed: number, failed: number, skipped?: number] | 'ended'
 
 /** Each file gives its answers in turn, and passes without one. `log` has each start, with the files that ran meanwhile. */
 async function run(files: string[], answers: Record<string, Counts[]> = {}, timeIsUpAfter?: string) {
@@ -26,7 +26,7 @@ async function run(files: string[], answers: Record<string, Counts[]> = {}, time
       if (file === timeIsUpAfter) time.abort()
       const counts = answers[file]?.shift() ?? [1, 0]
       if (counts === 'ended') return undefined
-      return { file, passed: counts[0], failed: counts[1], skipped: 0, seconds: 1, tests: [] }
+      return { file, passed: counts[0], failed: counts[1], skipped: counts[2] ?? 0, seconds: 1, tests: [] }
     },
   })
   return { ...outcome, ...total(outcome.results), log }
@@ -40,8 +40,12 @@ test('a free lab takes the next file', async () => {
 
 test('a file for the first lab waits for it, and one that needs an idle machine runs alone', async () => {
   const { log } = await run(['slow', 'demo.first-lab.test.ts', 'a', 'disk.alone.test.ts'])
-  expect(log[0]).toEqual({ file: 'disk.alone.test.ts', lab: 1, beside: new Set() })
-  expect(log.slice(1).map(({ file, lab }) => `${file} ${lab}`)).toEqual(['slow 1', 'a 2', 'demo.first-lab.test.ts 1'])
+  expect(log.at(-1)).toEqual({ file: 'disk.alone.test.ts', lab: 1, beside: new Set() })
+  expect(log.slice(0, -1).map(({ file, lab }) => `${file} ${lab}`)).toEqual([
+    'slow 1',
+    'a 2',
+    'demo.first-lab.test.ts 1',
+  ])
 })
 
 test.each<{ name: string; again: Counts; failed: number; unstable: string[] }>([
@@ -59,4 +63,23 @@ test.each<{ name: string; again: Counts; failed: number; unstable: string[] }>([
 test('when the time is up, only a failed file is still repeated, and the others are listed', async () => {
   const outcome = await run(['slow', 'b', 'c'], { slow: ['ended'], b: [[0, 1]] }, 'b')
   expect(outcome).toMatchObject({ passed: 1, failed: 0, unstable: ['b'], notRun: ['slow', 'c'] })
+})
+
+test('a shard is incomplete if a file was not run, has no test, or has skipped one', async () => {
+  const outcome = await run(['whole', 'ended', 'empty', 'partly'], {
+    ended: ['ended'],
+    empty: [[0, 0]],
+    partly: [[5, 0, 1]],
+  })
+  expect(incompleteFiles(outcome)).toEqual(['ended', 'empty', 'partly'])
+})
+
+test.for([
+  [{}, false, 'passed'],
+  [{}, true, 'unstable'],
+  [{ failed: 1, skipped: 1 }, false, 'failed'],
+  [{ skipped: 1 }, false, 'skipped'],
+  [{ skipped: 1 }, true, 'failed'],
+] as const)('a file with %o, repeated: %s, is recorded as %s', ([counts, isRepetition, outcome]) => {
+  expect(outcomeOf({ passed: 3, failed: 0, skipped: 0, ...counts }, isRepetition)).toBe(outcome)
 })

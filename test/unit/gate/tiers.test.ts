@@ -2,10 +2,10 @@ import { existsSync } from 'node:fs'
 
 import { expect, test } from 'vitest'
 
-import { everyCommand, fullFiles, otherSuites, promises, releaseFiles } from '../../gate/tiers.ts'
+import { everyCommand, fullFiles, otherSuites, releaseFiles } from '../../gate/tiers.ts'
 
 test('the files that the tiers name exist', () => {
-  expect(fullFiles()).toEqual(expect.arrayContaining([everyCommand.file, ...promises]))
+  expect(fullFiles()).toContain(everyCommand.file)
   const named = Object.values(otherSuites).flat()
   expect(named.filter((file) => !existsSync(file))).toEqual([])
 })

@@ -38,8 +38,7 @@ test('under load only the revoked client is rejected at its next connection, and
     await startTimes(hosts),
   ]
   await expectAccepted(hosts, first)
-  // Only a refused read must count as failed, not a slow one.
-  const recorder = await startRecorder({ ...clientsWith(hosts, stays), timeouts: { attemptMs: 3000 } })
+  const recorder = await startRecorder(clientsWith(hosts, stays))
   const handshakes = keepShakingHands(
     hosts.map((host) => ({ host: labHost(host).address, port: 2379 })),
     stays,
@@ -50,7 +49,7 @@ test('under load only the revoked client is rejected at its next connection, and
   const report = await recorder.stop()
   expect(run.code, run.stdout + run.stderr).toBe(0)
   expectUnharmed(report, { longestGapMs: 1000 })
-  expect(report.failedReads).toBe(0)
+  expect(report.readErrors).toEqual([])
   expect(succeeded).toBeGreaterThan(20)
   expect(failed).toEqual([])
   expect(await startTimes(hosts)).toEqual(started)

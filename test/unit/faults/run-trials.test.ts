@@ -1,14 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 
 import { pageText } from '../../faults/page-text.ts'
 import { runRelease } from '../../faults/release.ts'
-import { runTrials, summaryText, type Outcome, type Running } from '../../faults/run-trials.ts'
+import { runTrials, summaryText, type Running } from '../../faults/run-trials.ts'
 import { trialName, type Trial } from '../../faults/trials.ts'
-import { passedBefore } from '../../gate/passed-before.ts'
+import type { Measured } from '../../results/record.ts'
 
 /** Two labs, in which each named trial fails this many times. `ran` lists all attempts. */
 function twoLabs(failures: Record<string, number> = {}, hits = ['here', 'there']): Running & { ran: string[] } {
@@ -68,20 +64,16 @@ test('the page shows kills, other faults and failures', async () => {
   expect(page).toContain('- etcd 3.7.4\n')
 })
 
-test('a run resumes with the trials that have not passed, until a whole one begins anew', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'faults-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  const run = async (how: { resumes?: true; isPart?: true }, failing = {}): Promise<[number, string | undefined]> => {
-    const passed = await passedBefore<Outcome>('faults', { resumes: false, isPart: false, folder, ...how })
-    const running = { ...twoLabs(failing), repeats: false, passed }
-    const summary = summaryText(await runTrials(trials, running))
-    return [running.ran.length, summary.split('\n').at(-1)]
+test('each result is saved, and a resumed run counts the kills of the trials that it leaves out', async () => {
+  const saved = new Map<Trial, Measured>()
+  await runTrials(trials, { ...twoLabs(failures), save: (trial, measured) => saved.set(trial, measured) })
+  expect(trials.map((trial) => saved.get(trial)?.outcome)).toEqual(['unstable', 'failed', 'passed'])
+  const resumed = {
+    ...twoLabs(),
+    passOf: (trial: Trial) => (trial.operation === 'down' ? undefined : saved.get(trial)),
   }
-  expect(await run({}, { 'down · kill': 1 })).toEqual([3, '2 passed, 1 failed'])
-  expect(await run({ isPart: true })).toEqual([3, '3 passed, 0 failed'])
-  expect(await run({ resumes: true })).toEqual([1, '3 passed, 0 failed'])
-  expect(await run({}, failures)).toEqual([3, '1 passed, 2 failed'])
-  expect(await run({ resumes: true })).toEqual([2, '3 passed, 0 failed'])
+  expect(pageText(await runTrials(trials, resumed), [])).toContain('3 trials passed and 0 did not, with 4 kills')
+  expect(resumed.ran).toEqual(['2: down · kill'])
 })
 
 test('a run for a release gives no faults to an operation that fails without them', async () => {

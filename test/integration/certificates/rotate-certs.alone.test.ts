@@ -27,8 +27,7 @@ afterAll(() => site.remove())
 test('all members use new certificates under load, without a restart or a failed request', async () => {
   const [before, started] = [await servedSerials(hosts), await startTimes(hosts)]
   const clients = await clientsOf(site)
-  // Only a refused read must count as failed, not a slow one.
-  const recorder = await startRecorder({ ...clients, timeouts: { attemptMs: 3000 } })
+  const recorder = await startRecorder(clients)
   const ports = hosts.map((host) => ({ host: labHost(host).address, port: 2379 }))
   const handshakes = keepShakingHands(ports, clients.tls ?? { ca: '' })
   const run = await site.run('rotate-certs')
@@ -36,7 +35,7 @@ test('all members use new certificates under load, without a restart or a failed
   const report = await recorder.stop()
   expect(run.code, run.stdout).toBe(0)
   expectUnharmed(report, { longestGapMs: 1000 })
-  expect(report.failedReads).toBe(0)
+  expect(report.readErrors).toEqual([])
   console.log(`${succeeded} new connections, ${failed.length} refused ${failed.join('; ')}`)
   expect(succeeded).toBeGreaterThan(20)
   // etcd reads the certificate and the key separately, so a handshake between both reads fails. The next one must work.

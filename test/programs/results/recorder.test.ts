@@ -1,0 +1,61 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+
+import { expect, onTestFinished, test } from 'vitest'
+
+import { sourceHash } from '../../gate/where-run.ts'
+import { readResults, writeResults } from '../../results/record.ts'
+import { openRecorder } from '../../results/recorder.ts'
+import { entry } from '../../unit/results/samples.ts'
+
+const pass = { outcome: 'passed', seconds: 4.6 } as const
+
+function checkout() {
+  const root = mkdtempSync(join(tmpdir(), 'results-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  const file = join(root, 'latest.json')
+  writeResults({ deleted: entry() }, file)
+  return {
+    results: () => readResults(file),
+    open: () => openRecorder([{ id: 'a' }, { id: 'b' }], { file, sourceNow: () => sourceHash(root) }),
+    write(path: string, text: string): void {
+      mkdirSync(dirname(join(root, path)), { recursive: true })
+      writeFileSync(join(root, path), text)
+    },
+  }
+}
+
+test('two runs share the record, which keeps only the latest result of each listed test', async () => {
+  const { open, results } = checkout()
+  const [one, other] = [await open(), await open()]
+  one.save('a', pass)
+  other.save('b', pass)
+  one.save('a', { ...pass, outcome: 'failed' })
+  one.save('unlisted', pass)
+  expect(Object.keys(results())).toEqual(['a', 'b'])
+  expect(results()).toMatchObject({ a: { outcome: 'failed' }, b: { outcome: 'passed', seconds: 5 } })
+})
+
+test.for([
+  ['src/a.ts', false],
+  ['src/new/script.sh', false],
+  ['package-lock.json', false],
+  ['docs/a.md', true],
+  ['test/a.ts', true],
+] as const)('after a change of %s, a pass still counts: %s', async ([path, counts]) => {
+  const { open, write } = checkout()
+  write('src/a.ts', 'before')
+  const before = await open()
+  before.save('a', pass)
+  write(path, 'after')
+  expect((await open()).passOf('a') !== undefined).toBe(counts)
+})
+
+test('a pass during which the source has changed counts for neither source', async () => {
+  const { open, write } = checkout()
+  const before = await open()
+  write('src/a.ts', 'after')
+  before.save('a', pass)
+  expect([before.passOf('a'), (await open()).passOf('a')]).toEqual([undefined, undefined])
+})

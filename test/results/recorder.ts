@@ -1,0 +1,43 @@
+import { commitNow, sourceHash } from '../gate/where-run.ts'
+import { readResults, recordFile, whyOpen, writeResults, type Entry, type Measured, type Test } from './record.ts'
+import { standingLine } from './standing.ts'
+
+export interface Recorder {
+  /** Returns the result if the test has passed on this source. */
+  passOf(id: string): Entry | undefined
+  /** Saves at once, as the run may be killed. Ignores a test that is not listed, such as a fault at a chosen event. */
+  save(id: string, measured: Measured): void
+  standing(): string
+}
+
+/** Opens the record for one run. Results of other tests than `all` are dropped, so that the record does not grow. */
+export async function openRecorder(
+  all: readonly Test[],
+  { file = recordFile, sourceNow = sourceHash } = {},
+): Promise<Recorder> {
+  const tests = new Map(all.map((test) => [test.id, test]))
+  const [source, commit] = [sourceNow(), await commitNow()]
+  return {
+    passOf(id) {
+      const [test, results] = [tests.get(id), readResults(file)]
+      return test !== undefined && whyOpen(test, results, source) === undefined ? results[id] : undefined
+    },
+    save(id, measured) {
+      const test = tests.get(id)
+      if (test === undefined) return
+      const entry: Entry = {
+        ...measured,
+        seconds: Math.round(measured.seconds),
+        at: new Date().toISOString().replace(/\.\d+/, ''),
+        commit,
+        // After an edit during the run, the test may have used parts of both sources.
+        source: sourceNow() === source ? source : 'mixed',
+        ...(test.fileHash !== undefined && { fileHash: test.fileHash }),
+      }
+      // A run on another lab may have added results.
+      const others = Object.entries(readResults(file)).filter(([other]) => tests.has(other))
+      writeResults({ ...Object.fromEntries(others), [id]: entry }, file)
+    },
+    standing: () => standingLine(all, readResults(file), sourceNow()),
+  }
+}

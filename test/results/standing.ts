@@ -1,0 +1,23 @@
+import { whyOpen, type Results, type Test } from './record.ts'
+
+/** The last line of a long run. */
+export function standingLine(tests: readonly Test[], results: Results, source: string, nowMs = Date.now()): string {
+  const current = tests.filter((test) => whyOpen(test, results, source) === undefined)
+  const counted = `${current.length} of ${tests.length} tests have passed on this source (${source})`
+  const passes = tests.flatMap(({ id }) => (results[id]?.outcome === 'passed' ? Date.parse(results[id].at) : []))
+  if (passes.length === 0) return `${counted}.`
+  const hours = Math.round((nowMs - Math.min(...passes)) / 3_600_000)
+  return `${counted}; the oldest pass on any source is ${hours < 48 ? `${hours} h` : `${Math.round(hours / 24)} days`} old.`
+}
+
+/** Lists what keeps this source from a release. `required` has the tests of each npm script. */
+export function releaseBlockers(required: Record<string, readonly Test[]>, results: Results, source: string): string[] {
+  return Object.entries(required).flatMap(([script, tests]) => {
+    const open = tests.flatMap((test) => {
+      const why = whyOpen(test, results, source)
+      return why === undefined ? [] : `  ${why}: ${test.id}`
+    })
+    if (open.length === 0) return []
+    return [...open.toSorted(), `${open.length} of ${tests.length} are missing: npm run ${script} -- --resume\n`]
+  })
+}
