@@ -1,8 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
-
 import { expect } from 'vitest'
 
-import type { Run } from '../instruments/run-cli.ts'
 import { difference, lockIsFree, temporaryIn } from '../integration/kill/leftovers.ts'
 import { summaryOf, eventText } from '../integration/support/run-events.ts'
 import { storeOf } from '../integration/support/store.ts'
@@ -28,7 +25,7 @@ export async function expectIntact(
   const up = await cluster.site.run('up')
   expect(up.code, `${at}\n${eventText(up)}`).toBe(0)
   expect(summaryOf(up), `${at}\n${eventText(up)}`).toMatchObject({ changed: [], restarted: [] })
-  const status = await statusWithoutLoad(cluster)
+  const status = await cluster.site.run('status')
   expect(status.code, `${at}\n${status.stdout}`).toBe(0)
   expect(await hostOutput('node1', 'etcdctl alarm list'), at).toBe('')
   const hashes = JSON.parse(await hostOutput('node1', 'etcdctl endpoint hashkv --cluster -w json')) as Hash[]
@@ -48,14 +45,4 @@ export async function expectIntact(
   expect((await storeOf(cluster.site)).records.formed?.clusterId, `${at}: pki/ remembers the cluster`).toMatch(
     /^[0-9a-f]+$/,
   )
-}
-
-/** The load has just ended. If etcd has rejected it, as after `tls enable`, `status` rightly says so for another 30 s. */
-async function statusWithoutLoad({ site }: FaultCluster): Promise<Run> {
-  const untilMs = Date.now() + 60_000
-  for (;;) {
-    const status = await site.run('status')
-    if (!status.stdout.includes('"client-rejected"') || Date.now() > untilMs) return status
-    await sleep(5000)
-  }
 }

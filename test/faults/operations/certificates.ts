@@ -2,6 +2,7 @@ import { join } from 'node:path'
 
 import { expect } from 'vitest'
 
+import { shakeHands } from '../../instruments/handshakes.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { importNextCa } from '../../integration/support/import-next-ca.ts'
 import { admittingAtPeerPort } from '../../integration/support/peer-port.ts'
@@ -148,8 +149,6 @@ export const certificateOperations: readonly Operation[] = [
   },
   {
     command: 'tls enable',
-    // The load tries its http endpoints to the end, so etcd may be rejecting it when the command checks.
-    mayDiffer: true,
     clients: 'served',
     long: true,
     resets: true,
@@ -159,11 +158,20 @@ export const certificateOperations: readonly Operation[] = [
         name,
         url: `http://${String(cluster.site.inventory.nodes[name]?.address)}:2379`,
       }))
+      const withTls = new Set<string>()
       return {
         args: ['--yes', '--no-pause'],
+        // Each endpoint changes to https as soon as its member offers that, so etcd must never reject the load.
         async clients() {
-          const secured = await cluster.clients().catch(() => ({ endpoints: [] }))
-          return { ...secured, endpoints: [...plain, ...secured.endpoints] }
+          const secured = await cluster.clients().catch(() => undefined)
+          if (secured?.tls === undefined) return { endpoints: plain }
+          for (const { name, url } of plain.filter((each) => !withTls.has(each.name)))
+            if (await shakeHands(new URL(url).hostname, 2379, secured.tls).catch(() => false)) withTls.add(name)
+          const endpoints = plain.map(({ name, url }) => ({
+            name,
+            url: withTls.has(name) ? url.replace('http', 'https') : url,
+          }))
+          return { ...secured, endpoints }
         },
         follow: true,
         end: async () => cluster.site.edit({ tls: { mode: 'mutual' } }),

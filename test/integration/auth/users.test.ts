@@ -117,9 +117,8 @@ describe.each(cases(['3.6.17'], ['3.4.23', '3.5.30', '3.7.4']))('a new cluster o
   })
 })
 
-test.skipIf(isReleaseRun)(
-  'without client certificates, the password of root is set and changed like the others',
-  async () => {
+if (!isReleaseRun)
+  test('without client certificates, the password of root is set and changed like the others', async () => {
     await labReset(['node1'])
     const root = { password: { env: 'ROOT_PASSWORD' } }
     const site = await newSite({ nodes: ['node1'], tls: { mode: 'server' }, auth: { root } })
@@ -135,5 +134,4 @@ test.skipIf(isReleaseRun)(
     } finally {
       site.remove()
     }
-  },
-)
+  })

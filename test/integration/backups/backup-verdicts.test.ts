@@ -63,60 +63,62 @@ async function expectV2KeysNamed(site: Site): Promise<void> {
   expect((await listedBackups(site))[0]).toMatchObject({ lacksV2Keys: true })
 }
 
-test.skipIf(isReleaseRun)(
-  'the test tells a bad file from a host that cannot test, which blocks no restore',
-  { timeout: 240_000 },
-  async () => {
-    const site = await clusterWithData()
+if (!isReleaseRun)
+  test(
+    'the test tells a bad file from a host that cannot test, which blocks no restore',
+    { timeout: 240_000 },
+    async () => {
+      const site = await clusterWithData()
+      await expectSaved('node1')
+      const info = '/var/backups/etcd/*/*.info'
+
+      // Earlier releases recorded no hash for etcd 3.6.
+      await hostOutput('node1', `sed -i -E '/^(time|host|from|revision|keys|size|sha256)=/!d' ${info}`)
+      expect(await timerTest()).toMatch(/cannot test: .*keys were not compared.*panic: no lessor to attach lease/)
+      expect(await listedBackups(site)).toMatchObject([{ tested: null, suspect: null, keys: 2 }])
+
+      // Variables for another etcd do not disturb the test.
+      await hostOutput('node1', 'systemctl set-environment ETCD_NAME=other ETCDCTL_ENDPOINTS=other:1')
+      await expectSaved('node1')
+      const journal = await timerTest()
+      await hostOutput('node1', 'systemctl unset-environment ETCD_NAME ETCDCTL_ENDPOINTS')
+      expect(journal).toContain('compared all keys and values')
+
+      // The checksum is right, and etcd panics at a damaged lease.
+      const file = await fetchNewest(site)
+      writeFileSync(`${file}.bad`, withDamagedLease(readFileSync(file)))
+      const bad = await site.run(['snapshot test', `${file}.bad`])
+      expect(bad.code, bad.stdout).toBe(1)
+      expect(problemText(bad)).toMatch(/could not be restored in a test[^]*panic[^]*use another backup/)
+
+      await expectSaved('node1')
+      await hostOutput('node1', `mount --bind /bin/false $(. /etc/etcd-backup/settings; echo $etcdutl)`)
+      const broken = await timerTest()
+      await hostOutput('node1', 'umount $(. /etc/etcd-backup/settings; echo $etcdutl)')
+      expect(broken).toContain('cannot test: the test fails also with an empty database')
+
+      await expectDone(site.run('down --yes'))
+      await hostOutput(
+        'node1',
+        'cd /var/backups; cp -a etcd /root/kept; mount -t tmpfs -o size=20m small etcd; cp -a /root/kept/. etcd',
+      )
+      const restore = await site.run('snapshot restore --latest')
+      await hostOutput('node1', 'umount -l /var/backups/etcd; rm -r /root/kept')
+      expect(restore.code, restore.stdout).toBe(0)
+      expect(warningsOf(restore)).toMatch(/was not tested, and may be good: \d+ MiB free/)
+    },
+  )
+
+if (!isReleaseRun)
+  test('a copy in /var/tmp stays, and a test without a hash is repeated', async () => {
+    const site = await clusterWithData({ backup: { every: '6h', copyWith: ['cp', '{file}', '/var/tmp/{name}'] } })
     await expectSaved('node1')
-    const info = '/var/backups/etcd/*/*.info'
-
-    // Earlier releases recorded no hash for etcd 3.6.
-    await hostOutput('node1', `sed -i -E '/^(time|host|from|revision|keys|size|sha256)=/!d' ${info}`)
-    expect(await timerTest()).toMatch(/cannot test: .*keys were not compared.*panic: no lessor to attach lease/)
-    expect(await listedBackups(site)).toMatchObject([{ tested: null, suspect: null, keys: 2 }])
-
-    // Variables for another etcd do not disturb the test.
-    await hostOutput('node1', 'systemctl set-environment ETCD_NAME=other ETCDCTL_ENDPOINTS=other:1')
-    await expectSaved('node1')
-    const journal = await timerTest()
-    await hostOutput('node1', 'systemctl unset-environment ETCD_NAME ETCDCTL_ENDPOINTS')
-    expect(journal).toContain('compared all keys and values')
-
-    // The checksum is right, and etcd panics at a damaged lease.
-    const file = await fetchNewest(site)
-    writeFileSync(`${file}.bad`, withDamagedLease(readFileSync(file)))
-    const bad = await site.run(['snapshot test', `${file}.bad`])
-    expect(bad.code, bad.stdout).toBe(1)
-    expect(problemText(bad)).toMatch(/could not be restored in a test[^]*panic[^]*use another backup/)
-
-    await expectSaved('node1')
-    await hostOutput('node1', `mount --bind /bin/false $(. /etc/etcd-backup/settings; echo $etcdutl)`)
-    const broken = await timerTest()
-    await hostOutput('node1', 'umount $(. /etc/etcd-backup/settings; echo $etcdutl)')
-    expect(broken).toContain('cannot test: the test fails also with an empty database')
-
-    await expectDone(site.run('down --yes'))
-    await hostOutput(
-      'node1',
-      'cd /var/backups; cp -a etcd /root/kept; mount -t tmpfs -o size=20m small etcd; cp -a /root/kept/. etcd',
-    )
-    const restore = await site.run('snapshot restore --latest')
-    await hostOutput('node1', 'umount -l /var/backups/etcd; rm -r /root/kept')
-    expect(restore.code, restore.stdout).toBe(0)
-    expect(warningsOf(restore)).toMatch(/was not tested, and may be good: \d+ MiB free/)
-  },
-)
-
-test.skipIf(isReleaseRun)('a copy in /var/tmp stays, and a test without a hash is repeated', async () => {
-  const site = await clusterWithData({ backup: { every: '6h', copyWith: ['cp', '{file}', '/var/tmp/{name}'] } })
-  await expectSaved('node1')
-  expect(await hostOutput('node1', 'rm -v /var/tmp/test-*.db')).toContain('node1.db')
-  await hostOutput('node1', `sed -i "s/^hash=.*/tested=$(date -u +%FT%TZ)/" /var/backups/etcd/*/*.info`)
-  expect((await listedBackups(site))[0]).toMatchObject({ tested: null })
-  await expectDone(site.run('snapshot test --latest'))
-  expect((await listedBackups(site))[0]).toMatchObject({ tested: expect.any(String) })
-})
+    expect(await hostOutput('node1', 'rm -v /var/tmp/test-*.db')).toContain('node1.db')
+    await hostOutput('node1', `sed -i "s/^hash=.*/tested=$(date -u +%FT%TZ)/" /var/backups/etcd/*/*.info`)
+    expect((await listedBackups(site))[0]).toMatchObject({ tested: null })
+    await expectDone(site.run('snapshot test --latest'))
+    expect((await listedBackups(site))[0]).toMatchObject({ tested: expect.any(String) })
+  })
 
 /** The record of a lease ends with its TTL, 3000, as field 2. The wire type 7 does not exist. */
 function withDamagedLease(snapshot: Buffer): Buffer {

@@ -59,56 +59,61 @@ async function databaseAfterDown(site: Site): Promise<string> {
   return copy
 }
 
-describe.skipIf(isReleaseRun)('a cluster with a separate directory for its log', () => {
-  let site: Site
-  let file: string
+if (!isReleaseRun)
+  describe('a cluster with a separate directory for its log', () => {
+    let site: Site
+    let file: string
 
-  beforeAll(async () => void ({ site, file } = await siteWithSnapshot('3.6.17', { paths: wal })))
-  afterAll(() => site.remove())
+    beforeAll(async () => void ({ site, file } = await siteWithSnapshot('3.6.17', { paths: wal })))
+    afterAll(() => site.remove())
 
-  test('a restore is refused while the cluster exists', async () => {
-    const before = await footprints(hosts)
-    await expectEnd(site.run(['snapshot restore', file]), 3, /a cluster already exists[^]*etcd-deploy down/)
-    expect(await footprints(hosts)).toEqual(before)
+    test('a restore is refused while the cluster exists', async () => {
+      const before = await footprints(hosts)
+      await expectEnd(site.run(['snapshot restore', file]), 3, /a cluster already exists[^]*etcd-deploy down/)
+      expect(await footprints(hosts)).toEqual(before)
+    })
+
+    test('after a killed restore other commands are refused, and the same command with the same snapshot finishes', async () => {
+      const later = join(site.folder, 'later.db')
+      await expectDone(site.run(['snapshot save', later]))
+      await expectDone(site.run(['down', '--yes']))
+      await killAfter(site, ['snapshot', 'restore', file], 'restore the snapshot')
+      await expectEnd(
+        site.run('up'),
+        3,
+        /snapshot restore is unfinished[^]*etcd-deploy snapshot restore \/.*backup\.db/,
+      )
+      await expectEnd(
+        site.run(['snapshot restore', later]),
+        3,
+        /unfinished restore uses another snapshot than [^]*backup\.db/,
+      )
+      await expectDone(site.run(['snapshot restore', file]))
+      await expectDataOfSnapshot()
+      expect(await hostOutput('node1', 'ls /var/lib/etcd-wal/member')).toMatch(/\.wal/)
+      await expectSettled(site, file)
+    })
+
+    test('after a permanent quorum loss, the database file of the last member restores the cluster', async () => {
+      await hostOutput('node1', 'etcdctl put kept after')
+      await labReset(['node2', 'node3'])
+      const copy = await databaseAfterDown(site)
+      await expectEnd(site.run(['snapshot restore', copy]), 1, /no SHA-256 at its end[^]*--skip-hash-check/)
+      await expectDone(site.run(['snapshot restore', copy, '--skip-hash-check']))
+      expect(await hostOutput('node2', 'etcdctl get kept --print-value-only')).toBe('after\n')
+    })
+
+    test('if two hosts die permanently during a paused CA rotation, the third member continues alone, and the rotation completes', async () => {
+      await hostOutput('node1', 'etcdctl put kept yes')
+      await expectDone(site.run(['rotate-certs', '--ca', '--no-snapshot']))
+      site.edit({ nodes: { node1: site.inventory.nodes['node1']! } })
+      for (const host of ['node2', 'node3'] as const) await hostOutput(host, 'systemctl disable --now etcd')
+      await expectDone(site.run(['snapshot restore', await databaseAfterDown(site), '--skip-hash-check']))
+      expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('yes\n')
+      await expectDone(site.run(['rotate-certs', '--ca', '--no-pause', '--allow-downtime', '--no-snapshot']))
+      await expectDone(site.run('status'))
+    })
   })
-
-  test('after a killed restore other commands are refused, and the same command with the same snapshot finishes', async () => {
-    const later = join(site.folder, 'later.db')
-    await expectDone(site.run(['snapshot save', later]))
-    await expectDone(site.run(['down', '--yes']))
-    await killAfter(site, ['snapshot', 'restore', file], 'restore the snapshot')
-    await expectEnd(site.run('up'), 3, /snapshot restore is unfinished[^]*etcd-deploy snapshot restore \/.*backup\.db/)
-    await expectEnd(
-      site.run(['snapshot restore', later]),
-      3,
-      /unfinished restore uses another snapshot than [^]*backup\.db/,
-    )
-    await expectDone(site.run(['snapshot restore', file]))
-    await expectDataOfSnapshot()
-    expect(await hostOutput('node1', 'ls /var/lib/etcd-wal/member')).toMatch(/\.wal/)
-    await expectSettled(site, file)
-  })
-
-  test('after a permanent quorum loss, the database file of the last member restores the cluster', async () => {
-    await hostOutput('node1', 'etcdctl put kept after')
-    await labReset(['node2', 'node3'])
-    const copy = await databaseAfterDown(site)
-    await expectEnd(site.run(['snapshot restore', copy]), 1, /no SHA-256 at its end[^]*--skip-hash-check/)
-    await expectDone(site.run(['snapshot restore', copy, '--skip-hash-check']))
-    expect(await hostOutput('node2', 'etcdctl get kept --print-value-only')).toBe('after\n')
-  })
-
-  test('if two hosts die permanently during a paused CA rotation, the third member continues alone, and the rotation completes', async () => {
-    await hostOutput('node1', 'etcdctl put kept yes')
-    await expectDone(site.run(['rotate-certs', '--ca', '--no-snapshot']))
-    site.edit({ nodes: { node1: site.inventory.nodes['node1']! } })
-    for (const host of ['node2', 'node3'] as const) await hostOutput(host, 'systemctl disable --now etcd')
-    await expectDone(site.run(['snapshot restore', await databaseAfterDown(site), '--skip-hash-check']))
-    expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('yes\n')
-    await expectDone(site.run(['rotate-certs', '--ca', '--no-pause', '--allow-downtime', '--no-snapshot']))
-    await expectDone(site.run('status'))
-  })
-})
 
 test.for(cases([], ['3.3.25', '3.4.23', '3.5.16', '3.7.4']))('%s: restores a snapshot after down', async (version) => {
   const { site, file } = await siteWithSnapshot(version)

@@ -43,105 +43,109 @@ async function expectNothingLeft(site: Site): Promise<void> {
   }
 }
 
-describe.skipIf(isReleaseRun)('three members', () => {
-  let site: Site
+if (!isReleaseRun)
+  describe('three members', () => {
+    let site: Site
 
-  beforeAll(async () => {
-    site = await newCluster(hosts)
-    await hostOutput('node1', 'for i in 1 2 3; do etcdctl put greeting "hello $i"; done')
-  })
-  afterAll(() => site.remove())
+    beforeAll(async () => {
+      site = await newCluster(hosts)
+      await hostOutput('node1', 'for i in 1 2 3; do etcdctl put greeting "hello $i"; done')
+    })
+    afterAll(() => site.remove())
 
-  test('a snapshot restores the data of the cluster', async () => {
-    const file = join(site.folder, 'backup.db')
-    const run = await save(site, file, ['--json'])
-    expect(run.code, run.stderr).toBe(0)
-    const saved = JSON.parse(run.stdout) as Saved
-    const bytes = readFileSync(file)
-    expect(saved).toMatchObject({ file, revision: 4, sizeBytes: bytes.length })
-    expect(saved.sha256).toBe(createHash('sha256').update(bytes).digest('hex'))
-    expect(saved.member).not.toBe((await leadership('node1')).leader)
-    expect(statSync(file).mode & 0o777).toBe(0o600)
-    await expectNothingLeft(site)
-    const restored = await hostOutput(
-      'node1',
-      `base64 -d >/root/backup.db; /opt/etcd/bin/etcdutl snapshot restore /root/backup.db --data-dir /root/restored 2>/dev/null
+    test('a snapshot restores the data of the cluster', async () => {
+      const file = join(site.folder, 'backup.db')
+      const run = await save(site, file, ['--json'])
+      expect(run.code, run.stderr).toBe(0)
+      const saved = JSON.parse(run.stdout) as Saved
+      const bytes = readFileSync(file)
+      expect(saved).toMatchObject({ file, revision: 4, sizeBytes: bytes.length })
+      expect(saved.sha256).toBe(createHash('sha256').update(bytes).digest('hex'))
+      expect(saved.member).not.toBe((await leadership('node1')).leader)
+      expect(statSync(file).mode & 0o777).toBe(0o600)
+      await expectNothingLeft(site)
+      const restored = await hostOutput(
+        'node1',
+        `base64 -d >/root/backup.db; /opt/etcd/bin/etcdutl snapshot restore /root/backup.db --data-dir /root/restored 2>/dev/null
        unit='systemd-run --quiet --unit=restored'
        $unit /opt/etcd/bin/etcd --data-dir /root/restored --listen-client-urls http://127.0.0.1:9379 --advertise-client-urls http://127.0.0.1:9379 --listen-peer-urls http://127.0.0.1:9380
        for i in $(seq 50); do /opt/etcd/bin/etcdctl --endpoints http://127.0.0.1:9379 get greeting --print-value-only 2>/dev/null && break; sleep 0.1; done
        systemctl stop restored; rm -rf /root/restored /root/backup.db`,
-      bytes.toString('base64'),
-    )
-    expect(restored).toBe('hello 3\n')
-  })
-
-  test('prints revision, size and member', async () => {
-    const run = await save(site, join(site.folder, 'printed.db'))
-    expect(run.stdout).toMatch(/printed\.db: revision 4, .*\(\d+ bytes\), through node[123]\nSHA-256 [0-9a-f]{64}\n/)
-  })
-
-  test('never overwrites a file', async () => {
-    const file = join(site.folder, 'mine.db')
-    writeFileSync(file, 'mine')
-    const run = await save(site, file)
-    expect(run.code).toBe(2)
-    expect(run.stderr).toMatch(/mine\.db already exists/)
-    expect(readFileSync(file, 'utf8')).toBe('mine')
-  })
-
-  test('reports a host without free disk space before it writes anything', async () => {
-    const state = '/var/lib/etcd-deploy/etcd'
-    const small = `cp -a ${state} /root/state && mount -t tmpfs -o size=1m tmpfs ${state} && cp -a /root/state/. ${state}/`
-    for (const host of hosts) await hostOutput(host, small)
-    const file = join(site.folder, 'no-space.db')
-    const run = await save(site, file)
-    for (const host of hosts) await hostOutput(host, `umount ${state} && rm -rf /root/state`)
-    expect(run.code).toBe(1)
-    expect(run.stderr).toMatch(/no space for a snapshot[^]*64 MiB needed/)
-    expect(existsSync(file)).toBe(false)
-  })
-
-  describe('an interrupted transfer of 32 MB', () => {
-    beforeAll(async () => {
-      await hostOutput(
-        'node1',
-        'v=$(head -c 1000000 /dev/urandom | base64 -w 0); for i in $(seq 24); do printf %s "$v" | etcdctl put big$i >/dev/null; done',
+        bytes.toString('base64'),
       )
-    }, 60_000)
+      expect(restored).toBe('hello 3\n')
+    })
 
-    test.each([
-      ['SIGINT', 130],
-      ['SIGKILL', null],
-    ] as const)('%s: leaves no file on controller or hosts, and the next snapshot works', async (signal, expected) => {
-      const file = join(site.folder, `${signal}.db`)
-      const child = spawn(process.execPath, [program, 'snapshot', 'save', '-i', site.file, file], {
-        env: { ...process.env, ...site.env },
-      })
-      child.stderr.resume()
-      const ended = new Promise<number | null>((resolve) => child.on('close', resolve))
-      const temporary = `.${signal}.db.etcd-deploy.${child.pid}`
-      const size = (): number => statSync(join(site.folder, temporary), { throwIfNoEntry: false })?.size ?? 0
-      while (child.exitCode === null && size() === 0) await sleep(2)
-      child.kill(signal)
-      expect(await ended).toBe(expected)
+    test('prints revision, size and member', async () => {
+      const run = await save(site, join(site.folder, 'printed.db'))
+      expect(run.stdout).toMatch(/printed\.db: revision 4, .*\(\d+ bytes\), through node[123]\nSHA-256 [0-9a-f]{64}\n/)
+    })
+
+    test('never overwrites a file', async () => {
+      const file = join(site.folder, 'mine.db')
+      writeFileSync(file, 'mine')
+      const run = await save(site, file)
+      expect(run.code).toBe(2)
+      expect(run.stderr).toMatch(/mine\.db already exists/)
+      expect(readFileSync(file, 'utf8')).toBe('mine')
+    })
+
+    test('reports a host without free disk space before it writes anything', async () => {
+      const state = '/var/lib/etcd-deploy/etcd'
+      const small = `cp -a ${state} /root/state && mount -t tmpfs -o size=1m tmpfs ${state} && cp -a /root/state/. ${state}/`
+      for (const host of hosts) await hostOutput(host, small)
+      const file = join(site.folder, 'no-space.db')
+      const run = await save(site, file)
+      for (const host of hosts) await hostOutput(host, `umount ${state} && rm -rf /root/state`)
+      expect(run.code).toBe(1)
+      expect(run.stderr).toMatch(/no space for a snapshot[^]*64 MiB needed/)
       expect(existsSync(file)).toBe(false)
-      const again = await save(site, file, ['--json'])
-      expect(again.code, again.stderr).toBe(0)
-      expect((JSON.parse(again.stdout) as Saved).sizeBytes).toBeGreaterThan(30_000_000)
-      await expectNothingLeft(site)
+    })
+
+    describe('an interrupted transfer of 32 MB', () => {
+      beforeAll(async () => {
+        await hostOutput(
+          'node1',
+          'v=$(head -c 1000000 /dev/urandom | base64 -w 0); for i in $(seq 24); do printf %s "$v" | etcdctl put big$i >/dev/null; done',
+        )
+      }, 60_000)
+
+      test.each([
+        ['SIGINT', 130],
+        ['SIGKILL', null],
+      ] as const)(
+        '%s: leaves no file on controller or hosts, and the next snapshot works',
+        async (signal, expected) => {
+          const file = join(site.folder, `${signal}.db`)
+          const child = spawn(process.execPath, [program, 'snapshot', 'save', '-i', site.file, file], {
+            env: { ...process.env, ...site.env },
+          })
+          child.stderr.resume()
+          const ended = new Promise<number | null>((resolve) => child.on('close', resolve))
+          const temporary = `.${signal}.db.etcd-deploy.${child.pid}`
+          const size = (): number => statSync(join(site.folder, temporary), { throwIfNoEntry: false })?.size ?? 0
+          while (child.exitCode === null && size() === 0) await sleep(2)
+          child.kill(signal)
+          expect(await ended).toBe(expected)
+          expect(existsSync(file)).toBe(false)
+          const again = await save(site, file, ['--json'])
+          expect(again.code, again.stderr).toBe(0)
+          expect((JSON.parse(again.stdout) as Saved).sizeBytes).toBeGreaterThan(30_000_000)
+          await expectNothingLeft(site)
+        },
+      )
+    })
+
+    test('without quorum the command saves the data of a member that answers, and warns', async () => {
+      for (const host of ['node2', 'node3'] as const) await hostOutput(host, 'systemctl stop etcd')
+      const file = join(site.folder, 'no-quorum.db')
+      const run = await save(site, file)
+      for (const host of ['node2', 'node3'] as const) await hostOutput(host, 'systemctl start --no-block etcd')
+      expect(run.code, run.stderr).toBe(4)
+      expect(run.stderr).toMatch(/no quorum: .* may lack the last writes/)
+      expect(existsSync(file)).toBe(true)
     })
   })
-
-  test('without quorum the command saves the data of a member that answers, and warns', async () => {
-    for (const host of ['node2', 'node3'] as const) await hostOutput(host, 'systemctl stop etcd')
-    const file = join(site.folder, 'no-quorum.db')
-    const run = await save(site, file)
-    for (const host of ['node2', 'node3'] as const) await hostOutput(host, 'systemctl start --no-block etcd')
-    expect(run.code, run.stderr).toBe(4)
-    expect(run.stderr).toMatch(/no quorum: .* may lack the last writes/)
-    expect(existsSync(file)).toBe(true)
-  })
-})
 
 const { ready } = await prepareReleases()
 const modes = ['off', 'server', 'mutual'] as const

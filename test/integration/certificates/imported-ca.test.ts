@@ -81,10 +81,8 @@ describe.each(rotations)('a cluster with a CA of %s, whose key is stored encrypt
   })
 
   // The next test also leaves an imported CA, but it needs a second tool.
-  test.runIf((isReleaseRun && make === opensslCa) || make === next[1])(
-    'rotates to a CA of etcd-deploy without an interruption for clients',
-    { timeout: 300_000 },
-    async () => {
+  if ((isReleaseRun && make === opensslCa) || make === next[1])
+    test('rotates to a CA of etcd-deploy without an interruption for clients', { timeout: 300_000 }, async () => {
       const recorder = await startRecorder(clientsWith(hosts, app))
       await rotate(site, ['--ca'])
       const bundled = { ...app, ca: clientFile(site, 'ca.crt') }
@@ -102,43 +100,43 @@ describe.each(rotations)('a cluster with a CA of %s, whose key is stored encrypt
       await expectAccepted(hosts, ours)
       expect((await storeOf(site)).ca().subject).toMatch(/^CN=etcd CA test/)
       await expectNothingToDo(site)
-    },
-  )
+    })
 
-  test.runIf(make !== next[1])(
-    'rotates to another imported CA without an interruption for clients of either CA',
-    { timeout: 300_000 },
-    async () => {
-      const [otherTool, makeOther] = next
-      const other = await makeOther(folderIn(site, 'other'))
-      const [theirs, stale] = [await other.client('theirs'), await other.client('stale')]
-      const [pair, revoked] = [readPair(theirs), readPair(stale)]
-      const taken = await certs(site, 'import-ca', ...importOptions(other), '--crl', await other.revoke(stale))
-      expect(taken.code, taken.stderr).toBe(0)
-      expect(taken.stderr).toMatch(/rotate-certs --ca --to imported/)
+  if (make !== next[1])
+    test(
+      'rotates to another imported CA without an interruption for clients of either CA',
+      { timeout: 300_000 },
+      async () => {
+        const [otherTool, makeOther] = next
+        const other = await makeOther(folderIn(site, 'other'))
+        const [theirs, stale] = [await other.client('theirs'), await other.client('stale')]
+        const [pair, revoked] = [readPair(theirs), readPair(stale)]
+        const taken = await certs(site, 'import-ca', ...importOptions(other), '--crl', await other.revoke(stale))
+        expect(taken.code, taken.stderr).toBe(0)
+        expect(taken.stderr).toMatch(/rotate-certs --ca --to imported/)
 
-      const before = await issued(site, 'app')
-      const recorder = await startRecorder(clientsWith(hosts, before))
-      await rotate(site, ['--ca', '--to', 'imported'])
-      const ca = clientFile(site, 'ca.crt')
-      expect(ca).toContain(readCertificate(readFileSync(other.cert)).pem.trim())
-      await expectAccepted(hosts, { ca, ...pair })
-      await expectRefused(hosts, { ca, ...revoked })
-      recorder.use(clientsWith(hosts, { ...before, ca }))
-      await rotate(site, ['--ca', '--to', 'imported', '--continue'])
-      recorder.use(clientsWith(hosts, { ca, ...pair }))
-      await rotate(site, ['--ca', '--to', 'imported', '--continue'])
-      const report = await recorder.stop()
-      console.log(`to ${otherTool}`)
-      expectUnharmed(report, { longestGapMs: 2000 + report.ownStallMs })
-      const alone = { ca: readFileSync(other.cert, 'utf8'), ...pair }
-      await expectAccepted(hosts, alone)
-      await expectRefused(hosts, { ca: alone.ca, ...revoked })
-      await expectRefused(hosts, { ...before, ca: alone.ca })
-      expect((await storeOf(site)).ca().fingerprint).toBe(readCertificate(alone.ca).fingerprint)
-      await expectNothingToDo(site)
-    },
-  )
+        const before = await issued(site, 'app')
+        const recorder = await startRecorder(clientsWith(hosts, before))
+        await rotate(site, ['--ca', '--to', 'imported'])
+        const ca = clientFile(site, 'ca.crt')
+        expect(ca).toContain(readCertificate(readFileSync(other.cert)).pem.trim())
+        await expectAccepted(hosts, { ca, ...pair })
+        await expectRefused(hosts, { ca, ...revoked })
+        recorder.use(clientsWith(hosts, { ...before, ca }))
+        await rotate(site, ['--ca', '--to', 'imported', '--continue'])
+        recorder.use(clientsWith(hosts, { ca, ...pair }))
+        await rotate(site, ['--ca', '--to', 'imported', '--continue'])
+        const report = await recorder.stop()
+        console.log(`to ${otherTool}`)
+        expectUnharmed(report, { longestGapMs: 2000 + report.ownStallMs })
+        const alone = { ca: readFileSync(other.cert, 'utf8'), ...pair }
+        await expectAccepted(hosts, alone)
+        await expectRefused(hosts, { ca: alone.ca, ...revoked })
+        await expectRefused(hosts, { ...before, ca: alone.ca })
+        expect((await storeOf(site)).ca().fingerprint).toBe(readCertificate(alone.ca).fingerprint)
+        await expectNothingToDo(site)
+      },
+    )
 })
 
 /** Runs one part of a rotation: to the next pause, or to the end. */

@@ -48,14 +48,15 @@ describe.each(cases(['3.4.23'], ['3.5.30', '3.6.17', '3.7.4']))(
   },
 )
 
-test.skipIf(isReleaseRun)('a new cluster with auth admits only members from the start', async () => {
-  const site = await newCluster(['node1'], { tls, auth: { roles: { app: {} }, users: { app: { roles: ['app'] } } } })
-  try {
-    expect(await admittingAtPeerPort(['node1'], await tlsOf(site, 'app'))).toEqual([])
-    const status = await site.run('status')
-    expect(status.code, status.stdout).toBe(0)
-    expect(status.stdout).not.toContain('peer-port-open')
-  } finally {
-    site.remove()
-  }
-})
+if (!isReleaseRun)
+  test('a new cluster with auth admits only members from the start', async () => {
+    const site = await newCluster(['node1'], { tls, auth: { roles: { app: {} }, users: { app: { roles: ['app'] } } } })
+    try {
+      expect(await admittingAtPeerPort(['node1'], await tlsOf(site, 'app'))).toEqual([])
+      const status = await site.run('status')
+      expect(status.code, status.stdout).toBe(0)
+      expect(status.stdout).not.toContain('peer-port-open')
+    } finally {
+      site.remove()
+    }
+  })

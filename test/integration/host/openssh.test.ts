@@ -67,9 +67,8 @@ describe.runIf(hasSshd).each(['ssh2', 'openssh'] as const)('a real sshd, with tr
       await logIn({ ...target, key: [join(folder, 'key.pub')], agent: socket })
     })
 
-    it.runIf(byLibrary)(
-      'only as many keys are offered as sshd accepts, and the error reports how many others there are',
-      async () => {
+    if (byLibrary)
+      it('only as many keys are offered as sshd accepts, and the error reports how many others there are', async () => {
         const { target, folder, log } = await loopbackSshd()
         const strangers = Array.from({ length: 9 }, (_, index) => unauthorizedKey(folder, `stranger${index}`))
         const connection = await connect({ ...target, key: [], agent: await agent(strangers) }, 'node1', options())
@@ -80,8 +79,7 @@ describe.runIf(hasSshd).each(['ssh2', 'openssh'] as const)('a real sshd, with tr
         })
         await expect.poll(log).toMatch(/(Connection (closed|reset) by|Disconnected from) authenticating user/)
         expect(log()).not.toContain('Too many authentication failures')
-      },
-    )
+      })
 
     it('with IdentitiesOnly only the configured keys are offered', async () => {
       const { target, folder } = await loopbackSshd()
@@ -241,9 +239,8 @@ describe.runIf(hasSshd).each(['ssh2', 'openssh'] as const)('a real sshd, with tr
     }
   })
 
-  it.runIf(byLibrary)(
-    'causes an error that recommends the installed ssh if it accepts only user certificates',
-    async () => {
+  if (byLibrary)
+    it('causes an error that recommends the installed ssh if it accepts only user certificates', async () => {
       const { target, folder, authorized } = await loopbackSshd()
       writeFileSync(authorized, `cert-authority ${readFileSync(join(folder, 'host.pub'), 'utf8')}`)
       spawnSync('ssh-keygen', [
@@ -261,8 +258,7 @@ describe.runIf(hasSshd).each(['ssh2', 'openssh'] as const)('a real sshd, with tr
           next: expect.arrayContaining([expect.stringMatching(/key-cert.pub was not used.*transport: 'openssh'/)]),
         },
       })
-    },
-  )
+    })
 
   describe('with unexpected output', () => {
     it.each(['fish', 'tcsh', 'csh', 'bash', 'dash'].filter((name) => spawnSync(name, ['-c', 'true']).status === 0))(

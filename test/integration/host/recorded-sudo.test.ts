@@ -77,53 +77,54 @@ function leftOf(user: string): Promise<string> {
   )
 }
 
-describe.skipIf(isReleaseRun).each(users)('content beside the sudo of %s', (user) => {
-  it.each([
-    ['ssh2', ''],
-    ['ssh2', ', use_pty'],
-    ['openssh', ', use_pty'],
-  ] as const)(
-    'arrives complete and can be read back, with transport %s and log_input, log_output%s',
-    async (transport, defaults) => {
-      await recordSudo('node2', defaults)
-      const host = await logIn(target('node2', user, { transport }), onTestFinished)
-      const file = secretFile(3_000_000)
-      const installed = await host.run(
-        [{ text: 'install_files; sha256sum </run/secret-file', files: [file] }],
-        runOptions(),
-      )
-      expect(installed.blocks).toEqual([{ code: 0, stdout: `${file.content.sha256}  -\n` }])
-      const hash = createHash('sha256')
-      const stdoutTo = (chunk: Uint8Array): void => void hash.update(chunk)
-      await host.run([{ text: 'cat /run/secret-file; rm /run/secret-file' }], runOptions({ stdoutTo }))
-      expect(hash.digest('hex')).toBe(file.content.sha256)
-      expect(await recorded('node2', ['do not record this', 'install_files'])).toBe('install_files\n')
-      await expect.poll(() => leftOf(user), { timeout: 5000 }).toBe('')
-    },
-  )
+if (!isReleaseRun)
+  describe.each(users)('content beside the sudo of %s', (user) => {
+    it.each([
+      ['ssh2', ''],
+      ['ssh2', ', use_pty'],
+      ['openssh', ', use_pty'],
+    ] as const)(
+      'arrives complete and can be read back, with transport %s and log_input, log_output%s',
+      async (transport, defaults) => {
+        await recordSudo('node2', defaults)
+        const host = await logIn(target('node2', user, { transport }), onTestFinished)
+        const file = secretFile(3_000_000)
+        const installed = await host.run(
+          [{ text: 'install_files; sha256sum </run/secret-file', files: [file] }],
+          runOptions(),
+        )
+        expect(installed.blocks).toEqual([{ code: 0, stdout: `${file.content.sha256}  -\n` }])
+        const hash = createHash('sha256')
+        const stdoutTo = (chunk: Uint8Array): void => void hash.update(chunk)
+        await host.run([{ text: 'cat /run/secret-file; rm /run/secret-file' }], runOptions({ stdoutTo }))
+        expect(hash.digest('hex')).toBe(file.content.sha256)
+        expect(await recorded('node2', ['do not record this', 'install_files'])).toBe('install_files\n')
+        await expect.poll(() => leftOf(user), { timeout: 5000 }).toBe('')
+      },
+    )
 
-  it.each(['', ', use_pty'])(
-    'leaves nothing when the next controller ends its script (log_input%s)',
-    async (defaults) => {
-      await recordSudo('node2', defaults)
-      const host = await logIn(target('node2', user), onTestFinished)
-      const next = await logIn(target('node2'), onTestFinished)
-      const dir = `/run/etcd-deploy-recorded-${user}`
-      const fence = { dir, token: 'ana', holder: 'ana@test, up' }
-      expect((await host.lock(fence, [], runOptions())).kind).toBe('locked')
-      const begun = Promise.withResolvers<void>()
-      const running = host.run(
-        [{ text: 'install_files; echo installed; sleep 60', files: [secretFile(100)] }],
-        runOptions({ fence, timeoutMs: 60_000, onLine: () => begun.resolve() }),
-      )
-      running.catch(() => {})
-      await begun.promise
-      await hostOutput('node2', `kill -9 "$(sed -n 2p ${dir}/holder)"`)
-      const taken = await next.lock({ ...fence, token: 'ben' }, [], runOptions())
-      expect(taken.kind).toBe('locked')
-      await expect(running).rejects.toThrow(/did not finish/)
-      await expect.poll(() => leftOf(user), { timeout: 5000 }).toBe('')
-      if (taken.kind === 'locked') await taken.release()
-    },
-  )
-})
+    it.each(['', ', use_pty'])(
+      'leaves nothing when the next controller ends its script (log_input%s)',
+      async (defaults) => {
+        await recordSudo('node2', defaults)
+        const host = await logIn(target('node2', user), onTestFinished)
+        const next = await logIn(target('node2'), onTestFinished)
+        const dir = `/run/etcd-deploy-recorded-${user}`
+        const fence = { dir, token: 'ana', holder: 'ana@test, up' }
+        expect((await host.lock(fence, [], runOptions())).kind).toBe('locked')
+        const begun = Promise.withResolvers<void>()
+        const running = host.run(
+          [{ text: 'install_files; echo installed; sleep 60', files: [secretFile(100)] }],
+          runOptions({ fence, timeoutMs: 60_000, onLine: () => begun.resolve() }),
+        )
+        running.catch(() => {})
+        await begun.promise
+        await hostOutput('node2', `kill -9 "$(sed -n 2p ${dir}/holder)"`)
+        const taken = await next.lock({ ...fence, token: 'ben' }, [], runOptions())
+        expect(taken.kind).toBe('locked')
+        await expect(running).rejects.toThrow(/did not finish/)
+        await expect.poll(() => leftOf(user), { timeout: 5000 }).toBe('')
+        if (taken.kind === 'locked') await taken.release()
+      },
+    )
+  })

@@ -55,9 +55,8 @@ test.each(kinds)(
   },
 )
 
-test.skipIf(isReleaseRun)(
-  'the recorder detects the loss if two of three members start again without their data',
-  async () => {
+if (!isReleaseRun)
+  test('the recorder detects the loss if two of three members start again without their data', async () => {
     cluster = await startLoopbackCluster(tarballOf('3.6.17'))
     const { endpoints, kill, wipe, start } = cluster
     const recorder = await startRecorder({ endpoints })
@@ -75,8 +74,7 @@ test.skipIf(isReleaseRun)(
     expect(report.lost).toBeGreaterThan(0)
     expect(report.wentBack).toBeGreaterThan(0)
     expect(() => expectUnharmed(report)).toThrow(/lost: .*: node1 has nothing, node2 has nothing/)
-  },
-)
+  })
 
 async function untilAnswers(url: string, tls?: Tls): Promise<void> {
   const api = etcdApi(url, tls)

@@ -82,11 +82,15 @@ describe.runIf(canGetApiserver)('one mistake in Kubernetes is undone', { timeout
     await helm('node4', site.folder, 'install', 'shop', writeChart(site.folder), '--namespace', 'front')
     // The garbage collector would learn of later CRDs only after half a minute.
     await startControllers('node4')
+    await expect.poll(() => ask('GET', custom('widgets')), patiently).toMatchObject({ status: 200 })
+    // Only a garbage collector that watches Widgets ends this deletion.
+    await create(custom('widgets', 'default'), 'probe', customFields('Widget'))
+    await ask('DELETE', `${custom('widgets', 'default')}/probe?propagationPolicy=Foreground`)
+    await expect.poll(() => uidsAt(custom('widgets')), patiently).toEqual({})
     await expectSaved('node1')
   })
 
   test('a Helm release comes back with its UIDs, and a Secret that was deleted later stays deleted', async () => {
-    await expect.poll(() => ask('GET', custom('widgets')), patiently).toMatchObject({ status: 200 })
     for (const namespace of ['front', 'back']) {
       const owner = await create(custom('widgets', namespace), 'a', customFields('Widget'))
       await create(pathOf(namespace, 'configmaps'), 'of-widget', {}, owner)
@@ -100,8 +104,7 @@ describe.runIf(canGetApiserver)('one mistake in Kubernetes is undone', { timeout
     await helm('node4', site.folder, 'uninstall', 'shop', '--namespace', 'front')
     await sleep(60_000)
     await ask('DELETE', `${pathOf('back', 'secrets')}/unrelated`)
-    // The garbage collector deletes those of the Widgets only if it has discovered that kind. The last test needs all four.
-    expect(await undo('deleted the Helm release front/shop', '/registry/')).toMatch(/[2-4] ConfigMap/)
+    expect(await undo('deleted the Helm release front/shop', '/registry/')).toContain('4 ConfigMap')
     expect(await helm('node4', site.folder, 'status', 'shop', '--namespace', 'front')).toContain('STATUS: deployed')
     expected.set(pathOf('back', 'secrets'), {})
   })

@@ -33,12 +33,13 @@ describe('a cluster whose hosts alone know the password of root', { timeout: 600
     await expectNoLoans(hosts)
   })
 
-  test.runIf(isReleaseRun)('gets another release and another address', async () => {
-    site.edit({ binaries: { file: await tarballOf('3.7.4') } })
-    await run('upgrade', '3.7.4', '--yes')
-    await setAddresses('node2', [labHost('node2').address, otherAddress('node2')])
-    await run('change-ip', 'node2', otherAddress('node2'), ...yes)
-  })
+  if (isReleaseRun)
+    test('gets another release and another address', async () => {
+      site.edit({ binaries: { file: await tarballOf('3.7.4') } })
+      await run('upgrade', '3.7.4', '--yes')
+      await setAddresses('node2', [labHost('node2').address, otherAddress('node2')])
+      await run('change-ip', 'node2', otherAddress('node2'), ...yes)
+    })
 
   test('is recovered from one survivor, although no login works without quorum', async () => {
     const lost: NodeName[] = ['node2', 'node3']

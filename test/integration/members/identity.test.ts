@@ -27,51 +27,56 @@ function expectRefused(run: Run, ...words: string[]): void {
   for (const word of words) expect(problemText(run)).toContain(word)
 }
 
-describe.skipIf(isReleaseRun)('the inventory gives node1 the address of node3', () => {
-  beforeAll(async () => {
-    await labReset([...hosts, 'node4'])
-    site = await newSite({ nodes: hosts })
-    await expectDone(site.run('up'))
-    site.edit({ nodes: addresses({ node1: 'node3', node2: 'node2' }) })
-  })
+if (!isReleaseRun)
+  describe('the inventory gives node1 the address of node3', () => {
+    beforeAll(async () => {
+      await labReset([...hosts, 'node4'])
+      site = await newSite({ nodes: hosts })
+      await expectDone(site.run('up'))
+      site.edit({ nodes: addresses({ node1: 'node3', node2: 'node2' }) })
+    })
 
-  afterAll(() => site.remove())
+    afterAll(() => site.remove())
 
-  test('no command removes or stops a member, and the refusal names both members', { timeout: 120_000 }, async () => {
-    const before = await members('node2')
-    const [first = '', third = ''] = (['node1', 'node3'] as const).map(
-      (name) => [...before].find(([, url]) => url.includes(labHost(name).address))?.[0],
-    )
-    const removal = await site.run(['member remove', 'node1', '--yes'])
-    expectRefused(removal, first, third)
-    expect(problemText(removal)).toMatch(/inventory\.ts:\d+: correct the address of node1/)
-    expectRefused(await site.run(['member replace', 'node1', '--yes']))
-    expectRefused(await site.run(['down', '--yes']), 'has the member node3')
-    await hostOutput('node1', 'systemctl stop etcd')
-    expectRefused(await site.run(['stop', '--on', 'node2', '--yes']), first, third)
-    expect(await members('node2')).toEqual(before)
-    await hostOutput('node1', 'systemctl start etcd')
-    await expectHealthy('node2')
-  })
+    test('no command removes or stops a member, and the refusal names both members', { timeout: 120_000 }, async () => {
+      const before = await members('node2')
+      const [first = '', third = ''] = (['node1', 'node3'] as const).map(
+        (name) => [...before].find(([, url]) => url.includes(labHost(name).address))?.[0],
+      )
+      const removal = await site.run(['member remove', 'node1', '--yes'])
+      expectRefused(removal, first, third)
+      expect(problemText(removal)).toMatch(/inventory\.ts:\d+: correct the address of node1/)
+      expectRefused(await site.run(['member replace', 'node1', '--yes']))
+      expectRefused(await site.run(['down', '--yes']), 'has the member node3')
+      await hostOutput('node1', 'systemctl stop etcd')
+      expectRefused(await site.run(['stop', '--on', 'node2', '--yes']), first, third)
+      expect(await members('node2')).toEqual(before)
+      await hostOutput('node1', 'systemctl start etcd')
+      await expectHealthy('node2')
+    })
 
-  test('down and stop refuse an address without a member', { timeout: 120_000 }, async () => {
-    const [wrong, right] = [site.inventory.nodes, labHost('node1').address]
-    site.edit({ nodes: addresses({ node1: 'node4', node2: 'node2', node3: 'node3' }) })
-    for (const command of ['down', 'stop'])
-      expectRefused(await site.run([command, '--yes']), 'no data of node1', `etcd has this member at https://${right}`)
-    site.edit({ nodes: wrong })
-    await expectHealthy('node2')
-  })
+    test('down and stop refuse an address without a member', { timeout: 120_000 }, async () => {
+      const [wrong, right] = [site.inventory.nodes, labHost('node1').address]
+      site.edit({ nodes: addresses({ node1: 'node4', node2: 'node2', node3: 'node3' }) })
+      for (const command of ['down', 'stop'])
+        expectRefused(
+          await site.run([command, '--yes']),
+          'no data of node1',
+          `etcd has this member at https://${right}`,
+        )
+      site.edit({ nodes: wrong })
+      await expectHealthy('node2')
+    })
 
-  test('without quorum, the host of node3 gets no certificate of node1', { timeout: 120_000 }, async () => {
-    await hostOutput('node1', 'systemctl stop etcd')
-    await hostOutput('node2', 'systemctl stop etcd')
-    const certificates = 'sha256sum /etc/etcd/tls/*'
-    const before = await hostOutput('node3', certificates)
-    expectRefused(await site.run(['up', '--yes']), 'has the member node3')
-    expect(await hostOutput('node3', certificates)).toBe(before)
+    test('without quorum, the host of node3 gets no certificate of node1', { timeout: 120_000 }, async () => {
+      await hostOutput('node1', 'systemctl stop etcd')
+      await hostOutput('node2', 'systemctl stop etcd')
+      const certificates = 'sha256sum /etc/etcd/tls/*'
+      const before = await hostOutput('node3', certificates)
+      expectRefused(await site.run(['up', '--yes']), 'has the member node3')
+      expect(await hostOutput('node3', certificates)).toBe(before)
+    })
   })
-})
 
 describe.each(cases(['3.6.17'], otherVersions).map((version) => ({ version })))(
   'etcd $version lists a dead member beside its replacement of the same name',

@@ -25,84 +25,87 @@ import {
   writerOn,
 } from './lost-quorum.ts'
 
-test.skipIf(isReleaseRun)(
-  'of two survivors the higher revision wins, not the higher term, and a new host starts with them',
-  long,
-  async () => {
-    const dead: NodeName[] = ['node3', 'node4', 'node5']
-    onTestFinished(async () => void (await labReset(['node4', 'node5', 'node6'])), 120_000)
-    const site = await clusterOn(['node1', 'node2', ...dead], { settings: { 'pre-vote': false } }, ['node6'])
-    await put('node1', 'early')
-    await cutPort('node1', 2380)
-    await untilLeaderless('node1')
-    await put('node2', 'late')
-    await expect
-      .poll(async () => (await termOf('node1')) - (await termOf('node2')), { timeout: 60_000 })
-      .toBeGreaterThan(3)
-    await hostOutput('node2', 'systemctl kill -s KILL etcd; systemctl stop etcd')
-    const [showNode3] = await Promise.all([loseHosts(['node3']), loseHosts(['node4', 'node5'])])
-    await healPorts('node1')
-    site.edit({ nodes: { ...site.inventory.nodes, node3: { address: labHost('node6').address } } })
-    const command = ['recover', '--gone', dead.join(','), '--yes']
-    const first = await site.run(command, { killAtStep: 'run' })
-    expect(notesOf(first), eventText(first)).toMatch(
-      /not used: node1: revision 2, 1 key\nsource: node2: revision \d, 2 keys/,
-    )
-    await expectEnd(site, ['up'], 3, /recover is unfinished/)
-    // The run was killed when it had renamed only the newer data.
-    await hostOutput('node2', 'mv /var/lib/etcd/member /var/lib/etcd/member.2020-01-01T000000Z')
-    await expectEnd(site, ['recover', '--abort'], 3, /cannot be cancelled/)
-    await expectDone(site.run(command))
-    for (const host of ['node1', 'node2', 'node6'] as const) expect(await keysOn(host), host).toEqual(['early', 'late'])
-    expect(nodesInFile(site)).toEqual(three)
+if (!isReleaseRun)
+  test(
+    'of two survivors the higher revision wins, not the higher term, and a new host starts with them',
+    long,
+    async () => {
+      const dead: NodeName[] = ['node3', 'node4', 'node5']
+      onTestFinished(async () => void (await labReset(['node4', 'node5', 'node6'])), 120_000)
+      const site = await clusterOn(['node1', 'node2', ...dead], { settings: { 'pre-vote': false } }, ['node6'])
+      await put('node1', 'early')
+      await cutPort('node1', 2380)
+      await untilLeaderless('node1')
+      await put('node2', 'late')
+      await expect
+        .poll(async () => (await termOf('node1')) - (await termOf('node2')), { timeout: 60_000 })
+        .toBeGreaterThan(3)
+      await hostOutput('node2', 'systemctl kill -s KILL etcd; systemctl stop etcd')
+      const [showNode3] = await Promise.all([loseHosts(['node3']), loseHosts(['node4', 'node5'])])
+      await healPorts('node1')
+      site.edit({ nodes: { ...site.inventory.nodes, node3: { address: labHost('node6').address } } })
+      const command = ['recover', '--gone', dead.join(','), '--yes']
+      const first = await site.run(command, { killAtStep: 'run' })
+      expect(notesOf(first), eventText(first)).toMatch(
+        /not used: node1: revision 2, 1 key\nsource: node2: revision \d, 2 keys/,
+      )
+      await expectEnd(site, ['up'], 3, /recover is unfinished/)
+      // The run was killed when it had renamed only the newer data.
+      await hostOutput('node2', 'mv /var/lib/etcd/member /var/lib/etcd/member.2020-01-01T000000Z')
+      await expectEnd(site, ['recover', '--abort'], 3, /cannot be cancelled/)
+      await expectDone(site.run(command))
+      for (const host of ['node1', 'node2', 'node6'] as const)
+        expect(await keysOn(host), host).toEqual(['early', 'late'])
+      expect(nodesInFile(site)).toEqual(three)
 
-    await showNode3()
-    await hostOutput('node3', 'systemctl start --no-block etcd')
-    const { address } = labHost('node3')
-    await expectEnd(site, ['up'], 1, new RegExp(`rename its data: etcd-deploy member remove ${address}`))
-    await expectEnd(site, ['member remove', address], 0, /old data is kept/)
-    await expectEnd(site, ['member remove', labHost('node4').address], 0, /no longer recorded/)
-    expect((await storeOf(site)).records.ended).toMatchObject([{ name: 'node5' }])
-    expect(await statusOf(site)).toMatchObject({ exitCode: 0, quorum: { healthy: 3 } })
-  },
-)
+      await showNode3()
+      await hostOutput('node3', 'systemctl start --no-block etcd')
+      const { address } = labHost('node3')
+      await expectEnd(site, ['up'], 1, new RegExp(`rename its data: etcd-deploy member remove ${address}`))
+      await expectEnd(site, ['member remove', address], 0, /old data is kept/)
+      await expectEnd(site, ['member remove', labHost('node4').address], 0, /no longer recorded/)
+      expect((await storeOf(site)).records.ended).toMatchObject([{ name: 'node5' }])
+      expect(await statusOf(site)).toMatchObject({ exitCode: 0, quorum: { healthy: 3 } })
+    },
+  )
 
-test.skipIf(isReleaseRun)(
-  'a majority that serves beyond a broken network loses no write, and a crashed survivor applies its log first',
-  long,
-  async () => {
-    const site = await clusterOn(three)
-    const writer = await writerOn(site, ['node1'])
-    const showSsh = await hideHosts(lost, '22')
-    await expectEnd(site, recover, 3, /node1 sees a leader/)
-    await cutPort('node1', 2380)
-    await untilLeaderless('node1')
-    await expectEnd(site, recover, 3, /not gone: it answers clients/)
-    await cutPort('node1', 2379, 'out')
-    await expectEnd(
-      site,
-      ['recover', '--gone', 'node2', '--yes'],
-      3,
-      /node3 \S+ cannot be reached, but may still serve/,
-    )
+if (!isReleaseRun)
+  test(
+    'a majority that serves beyond a broken network loses no write, and a crashed survivor applies its log first',
+    long,
+    async () => {
+      const site = await clusterOn(three)
+      const writer = await writerOn(site, ['node1'])
+      const showSsh = await hideHosts(lost, '22')
+      await expectEnd(site, recover, 3, /node1 sees a leader/)
+      await cutPort('node1', 2380)
+      await untilLeaderless('node1')
+      await expectEnd(site, recover, 3, /not gone: it answers clients/)
+      await cutPort('node1', 2379, 'out')
+      await expectEnd(
+        site,
+        ['recover', '--gone', 'node2', '--yes'],
+        3,
+        /node3 \S+ cannot be reached, but may still serve/,
+      )
 
-    // The user is wrong, and the run is interrupted. The stopped survivor finds the leader when the next run starts it.
-    const inventory = readFileSync(site.file, 'utf8')
-    await site.run(recover, { killAtStep: 'run' })
-    expect(nodesInFile(site)).toEqual(['node1'])
-    await healPorts('node1')
-    await cutPort('node1', 2379, 'out')
-    await expectEnd(site, recover, 3, /apply its log[^]*node1 sees a leader/)
-    await Promise.all([showSsh(), healPorts('node1')])
-    await expectDone(site.run(['recover', '--abort', '--yes']))
-    expect(readFileSync(site.file, 'utf8')).toBe(inventory)
-    await expectDone(site.run('up'))
-    writer.use(await clientsAt(site, {}))
-    expectUnharmed(await writer.stop(), { failed: Infinity })
+      // The user is wrong, and the run is interrupted. The stopped survivor finds the leader when the next run starts it.
+      const inventory = readFileSync(site.file, 'utf8')
+      await site.run(recover, { killAtStep: 'run' })
+      expect(nodesInFile(site)).toEqual(['node1'])
+      await healPorts('node1')
+      await cutPort('node1', 2379, 'out')
+      await expectEnd(site, recover, 3, /apply its log[^]*node1 sees a leader/)
+      await Promise.all([showSsh(), healPorts('node1')])
+      await expectDone(site.run(['recover', '--abort', '--yes']))
+      expect(readFileSync(site.file, 'utf8')).toBe(inventory)
+      await expectDone(site.run('up'))
+      writer.use(await clientsAt(site, {}))
+      expectUnharmed(await writer.stop(), { failed: Infinity })
 
-    await expectLogApplied(site)
-  },
-)
+      await expectLogApplied(site)
+    },
+  )
 
 test.for(cases([], ['3.3.25', '3.4.23', '3.5.30', '3.7.4']))(
   'etcd %s: a crashed survivor applies its log first',

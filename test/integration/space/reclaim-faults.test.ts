@@ -17,91 +17,94 @@ let site: Site
 
 const changesOf = (run: Run): string[] => eventsOf(run, 'change-begin').map(({ what }) => what)
 
-describe.skipIf(isReleaseRun)('space --reclaim', { timeout }, () => {
-  const tool = '/opt/etcd/bin/etcdutl'
+if (!isReleaseRun)
+  describe('space --reclaim', { timeout }, () => {
+    const tool = '/opt/etcd/bin/etcdutl'
 
-  /** Runs shell code before each defragmentation of a stopped member, for the rest of the test. */
-  async function beforeDefrag(host: NodeName, code: string): Promise<void> {
-    const wrapper = `#!/bin/sh\n${code}\nexec ${tool}.real "$@"\n`
-    await hostOutput(host, `mv ${tool} ${tool}.real; cat >${tool}; chmod 755 ${tool}`, wrapper)
-    onTestFinished(async () => void (await hostOutput(host, `mv ${tool}.real ${tool}`)))
-  }
+    /** Runs shell code before each defragmentation of a stopped member, for the rest of the test. */
+    async function beforeDefrag(host: NodeName, code: string): Promise<void> {
+      const wrapper = `#!/bin/sh\n${code}\nexec ${tool}.real "$@"\n`
+      await hostOutput(host, `mv ${tool} ${tool}.real; cat >${tool}; chmod 755 ${tool}`, wrapper)
+      onTestFinished(async () => void (await hostOutput(host, `mv ${tool}.real ${tool}`)))
+    }
 
-  const untilHeld = (host: NodeName) =>
-    expect.poll(async () => (await onHost(host, 'test -e /tmp/held')).code, { timeout: 120_000, interval: 500 }).toBe(0)
-  const hold = 'touch /tmp/held; while [ -e /tmp/held ]; do sleep 0.2; done'
-  const firstFollower = async (): Promise<NodeName> =>
-    (await leadership('node1')).leader === 'node1' ? 'node2' : 'node1'
+    const untilHeld = (host: NodeName) =>
+      expect
+        .poll(async () => (await onHost(host, 'test -e /tmp/held')).code, { timeout: 120_000, interval: 500 })
+        .toBe(0)
+    const hold = 'touch /tmp/held; while [ -e /tmp/held ]; do sleep 0.2; done'
+    const firstFollower = async (): Promise<NodeName> =>
+      (await leadership('node1')).leader === 'node1' ? 'node2' : 'node1'
 
-  beforeAll(async () => {
-    site = await newCluster(hosts, {
-      settings: { ...settings, 'snapshot-count': 10, 'snapshot-catchup-entries': 20 },
+    beforeAll(async () => {
+      site = await newCluster(hosts, {
+        settings: { ...settings, 'snapshot-count': 10, 'snapshot-catchup-entries': 20 },
+      })
+      await putMegabytes(14, 'history')
+    }, timeout)
+    afterAll(() => site.remove())
+
+    test('stops no member while another one is down', async () => {
+      await hostOutput('node3', 'systemctl stop etcd')
+      expect(problemText(await reclaim(site, 3, '--yes'))).toContain('would lose quorum')
+      await hostOutput('node3', 'systemctl start etcd')
     })
-    await putMegabytes(14, 'history')
-  }, timeout)
-  afterAll(() => site.remove())
 
-  test('stops no member while another one is down', async () => {
-    await hostOutput('node3', 'systemctl stop etcd')
-    expect(problemText(await reclaim(site, 3, '--yes'))).toContain('would lose quorum')
-    await hostOutput('node3', 'systemctl start etcd')
-  })
-
-  test('starts the member again if its defragmentation fails', async () => {
-    const host = await firstFollower()
-    await beforeDefrag(host, 'echo no space left on device >&2; exit 1')
-    const run = await reclaim(site, 1, '--yes')
-    expect(stoppedMembers(run)).toEqual([host])
-    expect(problemText(run)).toContain('no space left on device')
-    await expectHealthy('node1')
-  })
-
-  test('defragments a serving member if the leader has sent its own file to the stopped one', async () => {
-    const host = await firstFollower()
-    await beforeDefrag(host, hold)
-    const running = reclaim(site, 0, '--yes')
-    await untilHeld(host)
-    await hostOutput('node3', 'for i in $(seq 40); do etcdctl put missed $i; done')
-    await hostOutput(host, 'rm /tmp/held')
-    expect(changesOf(await running).slice(3)).toEqual([
-      'stop and defragment the member',
-      ...hosts.map(() => 'defragment the serving member'),
-    ])
-    await expectSmall(site)
-  })
-
-  test('waits for a backup, and for a defragmentation that has outlived its connection', async () => {
-    await putMegabytes(14, 'history')
-    const host = await firstFollower()
-    await beforeDefrag(host, hold)
-    const first = reclaim(site, 1, '--yes')
-    await untilHeld(host)
-    await cutSessions(host)
-    await first
-    expect(await hostOutput(host, 'systemctl start --no-block etcd; sleep 1; pgrep -cx etcd || :')).toBe('0\n')
-    await hostOutput('node3', 'systemd-run --no-block --unit=etcd-backup --service-type=oneshot sleep 300')
-    const second = await site.run('space --reclaim --yes', {
-      killAt: 2,
-      whileStopped: async () => {
-        await hostOutput(host, 'rm /tmp/held')
-        await hostOutput('node3', 'systemctl stop etcd-backup')
-      },
+    test('starts the member again if its defragmentation fails', async () => {
+      const host = await firstFollower()
+      await beforeDefrag(host, 'echo no space left on device >&2; exit 1')
+      const run = await reclaim(site, 1, '--yes')
+      expect(stoppedMembers(run)).toEqual([host])
+      expect(problemText(run)).toContain('no space left on device')
+      await expectHealthy('node1')
     })
-    expect(second.code, eventText(second)).toBe(0)
-    expect(changesOf(second).slice(0, 2).toSorted()).toEqual([
-      'wait for the running backup',
-      'wait for the running defragmentation',
-    ])
-    expect(stoppedMembers(second)).not.toContain(host)
-    await expectSmall(site)
-  })
 
-  test('repairs a full cluster, as status recommends, although etcd compacts by itself', async () => {
-    site.edit({ settings: compacting })
-    await expectDone(site.run('up'))
-    await expectFullClusterRepaired()
+    test('defragments a serving member if the leader has sent its own file to the stopped one', async () => {
+      const host = await firstFollower()
+      await beforeDefrag(host, hold)
+      const running = reclaim(site, 0, '--yes')
+      await untilHeld(host)
+      await hostOutput('node3', 'for i in $(seq 40); do etcdctl put missed $i; done')
+      await hostOutput(host, 'rm /tmp/held')
+      expect(changesOf(await running).slice(3)).toEqual([
+        'stop and defragment the member',
+        ...hosts.map(() => 'defragment the serving member'),
+      ])
+      await expectSmall(site)
+    })
+
+    test('waits for a backup, and for a defragmentation that has outlived its connection', async () => {
+      await putMegabytes(14, 'history')
+      const host = await firstFollower()
+      await beforeDefrag(host, hold)
+      const first = reclaim(site, 1, '--yes')
+      await untilHeld(host)
+      await cutSessions(host)
+      await first
+      expect(await hostOutput(host, 'systemctl start --no-block etcd; sleep 1; pgrep -cx etcd || :')).toBe('0\n')
+      await hostOutput('node3', 'systemd-run --no-block --unit=etcd-backup --service-type=oneshot sleep 300')
+      const second = await site.run('space --reclaim --yes', {
+        killAt: 2,
+        whileStopped: async () => {
+          await hostOutput(host, 'rm /tmp/held')
+          await hostOutput('node3', 'systemctl stop etcd-backup')
+        },
+      })
+      expect(second.code, eventText(second)).toBe(0)
+      expect(changesOf(second).slice(0, 2).toSorted()).toEqual([
+        'wait for the running backup',
+        'wait for the running defragmentation',
+      ])
+      expect(stoppedMembers(second)).not.toContain(host)
+      await expectSmall(site)
+    })
+
+    test('repairs a full cluster, as status recommends, although etcd compacts by itself', async () => {
+      site.edit({ settings: compacting })
+      await expectDone(site.run('up'))
+      await expectFullClusterRepaired()
+    })
   })
-})
 
 test.for(cases([], ['3.3.25', '3.5.16', '3.7.4']))(
   '%s: a full cluster accepts writes after one command',

@@ -171,9 +171,8 @@ async function othersFollowAllAdvice(): Promise<void> {
     for (const line of lines) {
       const done = await run(name, line.split(' '))
       expect([0, 3, 4], `${line}: ${done.stdout}${done.stderr}`).toContain(done.code)
-      // A timer would outlive the test on this machine, and only a person can fill in a placeholder.
-      const isLeftOut = (word: string): boolean => word === '--install' || /^[A-Z]+$/.test(word)
-      for (const args of suggestionsOf(done.stdout)) if (!args.some(isLeftOut)) lines.add(args.join(' '))
+      // A timer would outlive the test on this machine.
+      for (const args of suggestionsOf(done.stdout)) if (!args.includes('--install')) lines.add(args.join(' '))
     }
   }
   const plan = await asAna('plan', '--detailed-exitcode')

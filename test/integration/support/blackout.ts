@@ -21,11 +21,22 @@ const untilStarted = 'for _ in $(seq 50); do systemctl list-jobs | grep -q servi
 
 /** Expects that a blackout changes no file on the hosts and in the directory of the controller. */
 export async function expectAllSaved(site: Site, hosts: readonly NodeName[]): Promise<void> {
-  // A timer may run the job of the backup journal at any time, also right after the boot.
-  const all = await changedByBlackout(site.folder, hosts, ['/var/backups/*/journal/.work'])
-  const changed = all.filter((line) => !/^\+ .* \/var\/backups\/\S+\/journal\b/.test(line))
+  await Promise.all(hosts.map((host) => hostOutput(host, holdJournalTimer)))
+  // The job does not sync the removal of its scratch directory, as its next run begins with that.
+  const changed = await changedByBlackout(site.folder, hosts, ['/var/backups/*/journal/.work'])
+  await Promise.all(hosts.map((host) => hostOutput(host, releaseJournalTimer)))
   expect(changed, `files before (-) and after (+) the power cut:\n${changed.join('\n')}\n`).toEqual([])
 }
+
+// The job of the backup journal would write between the two lists. /usr/lib is on no loop device, so the drop-in survives
+// the cut without a sync, which would also save the files under test.
+const job = 'etcd-backup-journal'
+const dropIns = `/usr/lib/systemd/system/${job}.timer.d`
+const holdJournalTimer = `if systemctl is-active --quiet ${job}.timer; then
+  mkdir ${dropIns} && printf '[Unit]\\nConditionPathExists=!/\\n' >${dropIns}/hold.conf && systemctl stop ${job}.timer
+  while systemctl list-jobs | grep -q ${job}.service; do sleep 0.2; done
+fi`
+const releaseJournalTimer = `if [ -d ${dropIns} ]; then rm -r ${dropIns} && systemctl daemon-reload && systemctl start ${job}.timer; fi`
 
 /** Returns the files that differ, as they were before (-) and after (+). `folder` is that of the controller. */
 export async function changedByBlackout(

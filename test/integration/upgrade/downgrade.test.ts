@@ -45,25 +45,26 @@ function environmentOn(host: NodeName): Promise<string> {
   return hostOutput(host, 'cat /etc/etcd/etcd.env')
 }
 
-test.skipIf(isReleaseRun)('a serving cluster goes from 3.7 to 3.6 and at once to 3.5', long, async () => {
-  await begunWith('3.7.4')
-  expect(await refusalOf('3.5.30')).toMatch(/^exit 3: [^]*first downgrade to a release of 3\.6/)
-  site.edit({ settings: { 'feature-gates': { PriorityRequest: true } } })
-  expect(await refusalOf('3.6.17')).toMatch(/^exit 2: [^]*has no feature gate PriorityRequest/)
-  site.edit({ settings: initialSettings('3.7.4'), version: '3.6.17' })
-  expect(await refusalOf()).toMatch(/^exit 3: [^]*if the inventory is outdated/)
-  site.edit({ version: '3.7.4' })
-  for (const release of ['3.6.17', '3.5.30']) {
-    const { leader } = await leadership('node1')
-    const run = await changeRelease(site, release, load)
-    expect(notesOf(run)).toContain('snapshot saved')
-    expect(stoppedMembers(run).slice(2)).toEqual([leader])
-    expect(JSON.stringify(eventsOf(run, 'warning')).includes('GHSA-6vch-q96h-7gc3')).toBe(release === '3.5.30')
-  }
-  expect(await environmentOn('node2')).toMatch(/EXPERIMENTAL_COMPACT_HASH_CHECK_ENABLED=.?true/)
-  for (const command of ['status', 'plan', 'up'])
-    expect(await site.run(command)).toMatchObject({ code: 0, stdout: expect.stringContaining('fixed in 3.5.33') })
-})
+if (!isReleaseRun)
+  test('a serving cluster goes from 3.7 to 3.6 and at once to 3.5', long, async () => {
+    await begunWith('3.7.4')
+    expect(await refusalOf('3.5.30')).toMatch(/^exit 3: [^]*first downgrade to a release of 3\.6/)
+    site.edit({ settings: { 'feature-gates': { PriorityRequest: true } } })
+    expect(await refusalOf('3.6.17')).toMatch(/^exit 2: [^]*has no feature gate PriorityRequest/)
+    site.edit({ settings: initialSettings('3.7.4'), version: '3.6.17' })
+    expect(await refusalOf()).toMatch(/^exit 3: [^]*if the inventory is outdated/)
+    site.edit({ version: '3.7.4' })
+    for (const release of ['3.6.17', '3.5.30']) {
+      const { leader } = await leadership('node1')
+      const run = await changeRelease(site, release, load)
+      expect(notesOf(run)).toContain('snapshot saved')
+      expect(stoppedMembers(run).slice(2)).toEqual([leader])
+      expect(JSON.stringify(eventsOf(run, 'warning')).includes('GHSA-6vch-q96h-7gc3')).toBe(release === '3.5.30')
+    }
+    expect(await environmentOn('node2')).toMatch(/EXPERIMENTAL_COMPACT_HASH_CHECK_ENABLED=.?true/)
+    for (const command of ['status', 'plan', 'up'])
+      expect(await site.run(command)).toMatchObject({ code: 0, stdout: expect.stringContaining('fixed in 3.5.33') })
+  })
 
 test('the newest backup can be restored right after a downgrade', long, async () => {
   await begunWith('3.7.4', ['node1'], { backup: { every: '6h' } })
@@ -101,10 +102,8 @@ for (const { from, to } of cancelled)
     }
   })
 
-test.skipIf(isReleaseRun)(
-  '3.4 is left only without auth, and the refusal to return names a snapshot that restores it',
-  long,
-  async () => {
+if (!isReleaseRun)
+  test('3.4 is left only without auth, and the refusal to return names a snapshot that restores it', long, async () => {
     await begunWith('3.4.23', ['node1'])
     await hostOutput('node1', 'etcdctl put written before')
     await hostOutput(
@@ -124,5 +123,4 @@ test.skipIf(isReleaseRun)(
     await expectDone(site.run(['snapshot restore', '--replace', file, '--yes']))
     expect(await versionOn('node1')).toBe('3.4.23')
     expect(await hostOutput('node1', 'etcdctl get written --print-value-only')).toBe('before\n')
-  },
-)
+  })
