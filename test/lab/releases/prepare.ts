@@ -1,5 +1,5 @@
-import { existsSync } from 'node:fs'
-import { copyFile, mkdir, mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { existsSync, statSync } from 'node:fs'
+import { copyFile, mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import pLimit from 'p-limit'
@@ -114,7 +114,9 @@ async function prepare(wanted: DesiredState, say: Say): Promise<Release | { vers
 async function clearAbandoned(): Promise<void> {
   for (const name of await readdir(folders.releases)) {
     const folder = join(folders.releases, name)
-    if (!name.startsWith('.v') || Date.now() - (await stat(folder)).mtimeMs < 3_600_000) continue
+    // A parallel build may just have removed its directory.
+    const stats = statSync(folder, { throwIfNoEntry: false })
+    if (!name.startsWith('.v') || stats === undefined || Date.now() - stats.mtimeMs < 3_600_000) continue
     await rm(folder, { recursive: true, force: true })
   }
 }
