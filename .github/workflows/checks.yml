@@ -1,3 +1,4 @@
+# Untried on GitHub.
 name: Checks
 
 on:
@@ -7,11 +8,6 @@ on:
   schedule:
     - cron: '17 2 * * 1'
   workflow_call:
-    inputs:
-      full:
-        description: Also run all other integration tests
-        type: boolean
-        default: false
 
 permissions:
   contents: read
@@ -19,7 +15,7 @@ permissions:
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 60
     # Like the machines of users: not root, not in UTC, and with a space in the path.
     env:
       TZ: Pacific/Chatham
@@ -40,8 +36,11 @@ jobs:
         run: sudo apt-get update && sudo apt-get install -y --no-install-recommends openssh-server libfaketime
       - run: npm test
       - run: npm run test:full -- --rest --only programs
-      - if: inputs.full || github.event_name == 'schedule'
-        run: npm run test:full -- --rest --only lab
+
+  lab:
+    uses: ./.github/workflows/shards.yml
+    with:
+      command: npm run test:full -- --only lab
 
   macos:
     runs-on: macos-15

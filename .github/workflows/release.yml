@@ -1,3 +1,4 @@
+# Untried on GitHub.
 name: Release
 
 on:
@@ -10,8 +11,11 @@ permissions:
 jobs:
   checks:
     uses: ./.github/workflows/checks.yml
+
+  faults:
+    uses: ./.github/workflows/shards.yml
     with:
-      full: true
+      command: npm run test:faults --
 
   audit:
     uses: ./.github/workflows/audit.yml
@@ -34,6 +38,7 @@ jobs:
       - name: Compare the tag with the version
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
       - run: npm ci
+      - run: npm run release:check
       - run: npm run package
       - name: Create a cluster with each package
         run: npm run test:release -- packaging/installed
@@ -45,7 +50,7 @@ jobs:
 
   # The only job that may write. It runs no code of the repository or of its dependencies.
   draft:
-    needs: [checks, audit, packages]
+    needs: [checks, faults, audit, packages]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
