@@ -8,11 +8,12 @@ import type { Reference } from './stored.ts'
  * Finds the objects whose old state would only mislead their controllers. `present`: those that exist.
  */
 export function createdAgain<T extends Item>(items: readonly T[], present: readonly Item[]): T[] {
-  const selecting = new Set([...items, ...present].filter(({ object }) => object?.hasSelector).map(({ name }) => name))
-  return items.filter(({ resource, name, object }) => {
+  const services = [...items, ...present].filter(({ object }) => object?.hasSelector)
+  const selecting = new Set(services.map(({ namespace, name }) => `${namespace}/${name}`))
+  return items.filter(({ resource, namespace, name, object }) => {
     if (resource === 'pods' || resource === 'endpointslices') return object !== undefined && object.owners.length > 0
     return resource === 'services/endpoints'
-      ? selecting.has(name)
+      ? selecting.has(`${namespace}/${name}`)
       : resource === 'configmaps' && name === 'kube-root-ca.crt'
   })
 }
@@ -49,13 +50,15 @@ export function leaveOutOrphans<T extends Item>(
   reasons: Map<T, Reason>,
 ): Reference[] {
   const [restored, existing] = [ownerFinder(items), ownerFinder(present)]
-  const names = new Set(present.map(({ object }) => `${object?.kind}/${object?.name}`))
+  const names = new Set(present.map(({ namespace = '', object }) => `${object?.kind}/${namespace}/${object?.name}`))
   const unknown = new Map<string, Reference>()
   for (const item of items.filter((each) => !reasons.has(each))) {
     const isGone = (owner: Reference): boolean => {
       if (existing(item, owner).length > 0) return false
       const found = restored(item, owner)
-      if (found.length > 0 || names.has(`${owner.kind}/${owner.name}`)) return found.every((each) => reasons.has(each))
+      // An owner is in the same namespace, or in none.
+      const hasSuccessor = [item.namespace ?? '', ''].some((each) => names.has(`${owner.kind}/${each}/${owner.name}`))
+      if (found.length > 0 || hasSuccessor) return found.every((each) => reasons.has(each))
       unknown.set(owner.uid, owner)
       return false
     }
