@@ -5,6 +5,6 @@ if grep -qsF '"lost":[]' "$2"; then
   rm -f -- "$2"
 elif grep -qsF '"pauses":[{' "$2"; then
   # A full disk must not keep the operation from ending.
-  if (umask 077; sed 's/"pauses":.*,"lost":/"pauses":[],"lost":/' "$2" >"$2.new"); then move_file "$2.new" "$2"; else rm -f -- "$2.new"; fi
+  { (umask 077; sed 's/"pauses":.*,"lost":/"pauses":[],"lost":/' "$2" >"$2.new") && move_file "$2.new" "$2"; } || :
 fi
-rm -f -- "$1"
+rm -f -- "$1" "$2.new"

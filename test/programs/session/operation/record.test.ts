@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 
 import { shellFile } from '#base/shell-file.ts'
 import type { ClientNotes } from '#observe/clients/notes.ts'
-import { runHere, temporaryFolder } from '../../../unit/steps/local-script.ts'
+import { putPrograms, runHere, temporaryFolder } from '../../../unit/steps/local-script.ts'
 
 const text = shellFile(import.meta.url, '../../../../src/session/operation/remove-record.sh')
 const at = '2026-01-01T00:00:00Z'
@@ -25,4 +25,15 @@ test.for<{ name: string; before?: ClientNotes; after?: ClientNotes }>([
   expect(await runHere({ text, args: [record, notes], changes: true })).toMatchObject({ code: 0, stderr: '' })
   expect(readdirSync(folder)).toEqual(after ? ['clients.json'] : [])
   if (after) expect([JSON.parse(readFileSync(notes, 'utf8')), statSync(notes).mode & 0o777]).toEqual([after, 0o600])
+})
+
+test.for(['sed', 'mv'])('the record is removed, and the notes stay whole, if %s fails', async (program, context) => {
+  const folder = await temporaryFolder(context.onTestFinished)
+  const [record, notes] = [join(folder, 'operation.json'), join(folder, 'clients.json')]
+  writeFileSync(record, '{}')
+  writeFileSync(notes, JSON.stringify({ pauses, lost }))
+  await putPrograms(folder, { [program]: 'exit 1' })
+  expect(await runHere({ text, args: [record, notes], changes: true }, folder)).toMatchObject({ code: 0 })
+  expect(readdirSync(folder)).toEqual(['clients.json', program])
+  expect(JSON.parse(readFileSync(notes, 'utf8'))).toEqual({ pauses, lost })
 })
