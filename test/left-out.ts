@@ -17,7 +17,7 @@ export function filesLeftOut(): string[] {
 /** Each test that runs one of these has its own `skipIf`. */
 const optionalPrograms = ['ps', 'ssh', 'ssh-agent', 'ssh-keygen', 'systemd-analyze']
 
-function unmetNeeds(): { reason: string; files: string[] }[] {
+export function unmetNeeds(): { reason: string; files: string[] }[] {
   const needs = []
   if (process.platform !== 'linux')
     needs.push({ reason: 'they need Linux, mostly to run the scripts of hosts', files: needingLinux() })

@@ -23,7 +23,7 @@ import { releaseTrialId, trialId, usualTrials, type Trial } from './trials.ts'
 
 const usage = `npm run test:faults -- [--operation NAME]… [--fault NAME]… [--event N] [--once] [--minutes N] [--resume] [--shard I/N] [--release]
 Kills every operation at each of its changes, tries the other faults on a few operations, and writes docs/faults.md.
-Uses labs 1 and 2, or the one in LAB. Saves each result in test/results/latest.json. A run of a part does not write the page.
+Uses labs 1 and 2, or the one in LAB. Saves each result in test/results/latest.jsonl. A run of a part does not write the page.
   --operation  ${operations.map(nameOf).join(', ')}
                (a command selects all its variants, unless it is the name of an operation)
   --fault      ${faultNames.join(', ')}

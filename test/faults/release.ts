@@ -19,5 +19,8 @@ export async function runRelease({ seed, operations, isWanted }: Release, usual:
   const trials = counted
     .filter(({ failure }) => failure === undefined)
     .flatMap(({ trial, events }) => releaseTrials(trial.operation, events, seed))
-  return [...counted, ...(await runTrials(trials.filter(isWanted), running))]
+  const tried = await runTrials(trials.filter(isWanted), running)
+  const missed = tried.filter(({ hits, failure }) => hits === 0 && failure === undefined)
+  const earlier = missed.map(({ trial }) => ({ ...trial, event: Math.ceil((trial.event ?? 1) / 2) }))
+  return [...counted, ...tried.filter((each) => !missed.includes(each)), ...(await runTrials(earlier, usual))]
 }

@@ -65,12 +65,13 @@ async function attempt(
   const result = await lab.run(trial)
   const { seconds, hits, events } = result
   const outcome: Outcome = { trial, ...result, hits: hits.length }
-  if (running.mustHit && trial.fault !== 'none' && hits.length === 0) outcome.failure ??= 'the fault did not happen'
+  const isMissed = trial.fault !== 'none' && hits.length === 0
+  if (running.mustHit && isMissed) outcome.failure ??= 'the fault did not happen'
   const { failure } = outcome
   const moments = failure !== undefined || running.isVerbose ? hits.map((hit) => `    ${hit}`) : []
   const line = `${failure === undefined ? '✓' : '✗'} ${trialName(trial)}: hit ${hits.length} times in ${seconds} s`
   running.say([line, ...moments, ...(failure === undefined ? [] : [failure])].join('\n'))
-  const passed = isRepetition ? 'unstable' : 'passed'
+  const passed = isMissed ? 'skipped' : isRepetition ? 'unstable' : 'passed'
   running.save?.(trial, { outcome: failure === undefined ? passed : 'failed', seconds, hits: hits.length, events })
   return outcome
 }

@@ -5,6 +5,7 @@ import { nodes } from '../lab/hosts.ts'
 import { printError } from '../lab/print-error.ts'
 import { prepareReleases } from '../lab/releases/prepare.ts'
 import { defaultSuite, type Suite } from '../lab/suites.ts'
+import { unmetNeeds } from '../left-out.ts'
 import { ciRunNumber } from '../results/ci-run.ts'
 import { byPriority } from '../results/priority.ts'
 import { readResults } from '../results/record.ts'
@@ -105,7 +106,8 @@ async function vitestProject(project: string): Promise<Counts> {
 async function programTests(): Promise<void> {
   // Some of these tests run the releases of etcd, which are built for Linux.
   if (process.platform === 'linux') await check('etcd releases', () => releases())
-  await check('programs', () => vitestProject('programs'))
+  const leftOut = unmetNeeds().map(({ reason, files }) => `${files.length} files of tests: ${reason}`)
+  await check('programs', async () => total([await vitestProject('programs'), { passed: 0, ...missing(leftOut) }]))
   await check('simulation', () => npmScript('test:simulation'))
 }
 

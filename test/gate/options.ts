@@ -1,3 +1,4 @@
+import { globSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 
 import { LabError } from '../lab/process.ts'
@@ -5,7 +6,7 @@ import { parseShard, type Shard } from '../results/shards.ts'
 import { partsOf, type Part } from './parts.ts'
 
 export const usage = `npm run test:full -- [WORD]… [--only PARTS] [--rest] [--resume] [--once] [--minutes N] [--shard I/N]
-npm run test:release takes the same. Both save each result in test/results/latest.json.
+npm run test:release takes the same. Both save each result in test/results/latest.jsonl.
   WORD       only the lab files with one of these words in the path
   --only     only these parts: static,unit,programs,lab
   --rest     leave out what npm test runs
@@ -31,6 +32,8 @@ export function parseOptions(args: string[]): Options {
   })
   const { minutes, shard } = values
   if (minutes !== undefined && !(Number(minutes) > 0)) throw new LabError(`--minutes ${minutes}: must be above 0`)
+  const mistyped = words.find((word) => !globSync('test/integration/**/*.test.ts').some((file) => file.includes(word)))
+  if (mistyped !== undefined) throw new LabError(`no lab file has ${mistyped} in its path`)
   return {
     ...values,
     words,

@@ -10,7 +10,7 @@ const repository = join(import.meta.dirname, '../..')
 
 /** Returns the tested commit, with `-dirty` if other files than the record of results differ from it. */
 export async function commitNow(): Promise<string> {
-  const changed = await outputOf('git', ['status', '--porcelain', '--', ':(top,exclude)test/results/latest.json'])
+  const changed = await outputOf('git', ['status', '--porcelain', '--', ':(top,exclude)test/results/latest.jsonl'])
   return `${await outputOf('git', ['rev-parse', '--short=8', 'HEAD'])}${changed === '' ? '' : '-dirty'}`
 }
 

@@ -12,21 +12,22 @@ export interface Limits {
 const ciCycle = 5
 
 /**
- * Orders the tests for a run that may not reach its end: failures, then changed files for at most a third of the time,
- * then the oldest passes. CI would find the same oldest passes each time, so each run begins them with another shard,
- * and keeps the time for it.
+ * Orders the tests for a run that may not reach its end: failures, then changed, unstable and skipped files for at most
+ * a third of the time, then the oldest passes. CI would find the same oldest passes each time, so each run begins them
+ * with another shard, and keeps the time for it.
  */
 export function byPriority<T extends Test>(tests: readonly T[], results: Results, { seconds, ciRun }: Limits): T[] {
   const oldest = tests.toSorted((a, b) => (results[a.id]?.at ?? '').localeCompare(results[b.id]?.at ?? ''))
-  const failures = oldest.filter(({ id }) => (results[id]?.outcome ?? 'passed') !== 'passed')
+  const failures = oldest.filter(({ id }) => results[id]?.outcome === 'failed')
   const due = ciRun === undefined ? [] : inShard(tests, results, { number: (ciRun % ciCycle) + 1, of: ciCycle })
-  const changed: T[] = []
+  const doubtful: T[] = []
   for (const test of oldest) {
-    if (failures.includes(test) || results[test.id]?.fileHash === test.fileHash) continue
-    const planned = labSeconds([...new Set([...failures, ...changed, test, ...due])], results)
-    if (labSeconds([...changed, test], results) <= seconds / 3 && planned <= usable * seconds) changed.push(test)
+    const { outcome = 'passed', fileHash } = results[test.id] ?? {}
+    if (outcome === 'failed' || (outcome === 'passed' && fileHash === test.fileHash)) continue
+    const planned = labSeconds([...new Set([...failures, ...doubtful, test, ...due])], results)
+    if (labSeconds([...doubtful, test], results) <= seconds / 3 && planned <= usable * seconds) doubtful.push(test)
   }
-  const packed = [failures, changed, due].flatMap((group) => withoutGaps(group, results))
+  const packed = [failures, doubtful, due].flatMap((group) => withoutGaps(group, results))
   return [...new Set([...packed, ...oldest])]
 }
 

@@ -1,51 +1,59 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
+import * as z from 'zod'
+
 /** A file of lab tests, a fault trial, or a part of the tests without hosts. */
 export interface Test {
   /** Its key in the record: `full cluster/up`. */
   id: string
-  /** A hash of the file, if the test is one. */
+  /** A hash of the test's own files, without helpers. Fault trials have none. */
   fileHash?: string
   /** The other labs are idle meanwhile. */
   isAlone?: boolean
 }
 
-export interface Measured {
+const lineSchema = z.object({
+  id: z.string(),
   /** `unstable`: passed only when repeated. */
-  outcome: 'passed' | 'unstable' | 'failed' | 'skipped'
-  seconds: number
+  outcome: z.enum(['passed', 'unstable', 'failed', 'skipped']),
+  seconds: z.number().nonnegative(),
   /** Of a fault trial: the number of faults, and of events in its first run. */
-  hits?: number
-  events?: number
-}
-
-export interface Entry extends Measured {
-  at: string
-  commit: string
+  hits: z.number().exactOptional(),
+  events: z.number().exactOptional(),
+  at: z.iso.datetime(),
+  commit: z.string(),
   /** A hash of the product's source. */
-  source: string
-  fileHash?: string
-}
+  source: z.string(),
+  fileHash: z.string().exactOptional(),
+})
+
+export type Entry = Omit<z.infer<typeof lineSchema>, 'id'>
+export type Measured = Pick<Entry, 'outcome' | 'seconds' | 'hits' | 'events'>
 
 /** The latest result of each test, by its ID. */
 export type Results = Readonly<Record<string, Entry>>
 
-export const recordFile = join(import.meta.dirname, 'latest.json')
+export const recordFile = join(import.meta.dirname, 'latest.jsonl')
 
+/** After a merge, a test may have two lines. The newer one counts. */
 export function readResults(file = recordFile): Results {
-  try {
-    return JSON.parse(readFileSync(file, 'utf8')) as Results
-  } catch (cause) {
-    throw new Error(`cannot read ${file}; after a merge, keep the newer line of each test`, { cause })
-  }
+  const lines = readFileSync(file, 'utf8')
+    .split('\n')
+    .flatMap((line, index) => {
+      try {
+        return line.trim() === '' ? [] : lineSchema.parse(JSON.parse(line.trim()))
+      } catch (cause) {
+        throw new Error(`${file}:${index + 1} is no result: delete that line`, { cause })
+      }
+    })
+  return Object.fromEntries(lines.toSorted((a, b) => a.at.localeCompare(b.at)).map(({ id, ...entry }) => [id, entry]))
 }
 
-/** Writes a line for each test, so that Git can merge the results of two machines. */
 export function writeResults(results: Results, file = recordFile): void {
-  const lines = Object.entries(results).map(([id, entry]) => `  ${JSON.stringify(id)}: ${JSON.stringify(entry)}`)
+  const lines = Object.entries(results).map(([id, entry]) => `${JSON.stringify(lineSchema.parse({ id, ...entry }))}\n`)
   const temporary = `${file}.${process.pid}`
-  writeFileSync(temporary, `{\n${lines.toSorted().join(',\n')}\n}\n`, { flush: true })
+  writeFileSync(temporary, lines.toSorted().join(''), { flush: true })
   renameSync(temporary, file)
 }
 

@@ -25,17 +25,20 @@ export async function openRecorder(
     save(id, measured) {
       const test = tests.get(id)
       if (test === undefined) return
+      // A run on another lab may have added results.
+      const results = readResults(file)
+      // A test that has ended early would unbalance the shards.
+      const leastSeconds = ['failed', 'skipped'].includes(measured.outcome) ? (results[id]?.seconds ?? 0) : 0
       const entry: Entry = {
         ...measured,
-        seconds: Math.round(measured.seconds),
+        seconds: Math.max(leastSeconds, Math.round(measured.seconds)),
         at: new Date().toISOString().replace(/\.\d+/, ''),
         commit,
         // After an edit during the run, the test may have used parts of both sources.
         source: sourceNow() === source ? source : 'mixed',
         ...(test.fileHash !== undefined && { fileHash: test.fileHash }),
       }
-      // A run on another lab may have added results.
-      const others = Object.entries(readResults(file)).filter(([other]) => tests.has(other))
+      const others = Object.entries(results).filter(([other]) => tests.has(other))
       writeResults({ ...Object.fromEntries(others), [id]: entry }, file)
     },
     standing: () => standingLine(all, readResults(file), sourceNow()),

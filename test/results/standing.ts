@@ -13,11 +13,14 @@ export function standingLine(tests: readonly Test[], results: Results, source: s
 /** Lists what keeps this source from a release. `required` has the tests of each npm script. */
 export function releaseBlockers(required: Record<string, readonly Test[]>, results: Results, source: string): string[] {
   return Object.entries(required).flatMap(([script, tests]) => {
-    const open = tests.flatMap((test) => {
-      const why = whyOpen(test, results, source)
-      return why === undefined ? [] : `  ${why}: ${test.id}`
-    })
+    const open = tests.filter((test) => whyOpen(test, results, source) !== undefined)
     if (open.length === 0) return []
-    return [...open.toSorted(), `${open.length} of ${tests.length} are missing: npm run ${script} -- --resume\n`]
+    const reasons = [...Map.groupBy(open, (test) => whyOpen(test, results, source))].map(([why, group]) => {
+      const named = group.slice(0, maxNamed).map(({ id }) => id)
+      return `  ${why}: ${named.join(', ')}${group.length > maxNamed ? `, and ${group.length - maxNamed} more` : ''}`
+    })
+    return [`${open.length} of ${tests.length} are missing: npm run ${script} -- --resume`, ...reasons]
   })
 }
+
+const maxNamed = 10

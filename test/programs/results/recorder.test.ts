@@ -14,7 +14,7 @@ const pass = { outcome: 'passed', seconds: 4.6 } as const
 function checkout() {
   const root = mkdtempSync(join(tmpdir(), 'results-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
-  const file = join(root, 'latest.json')
+  const file = join(root, 'latest.jsonl')
   writeResults({ deleted: entry() }, file)
   return {
     results: () => readResults(file),
@@ -31,10 +31,21 @@ test('two runs share the record, which keeps only the latest result of each list
   const [one, other] = [await open(), await open()]
   one.save('a', pass)
   other.save('b', pass)
-  one.save('a', { ...pass, outcome: 'failed' })
+  one.save('a', { outcome: 'failed', seconds: 1 })
   one.save('unlisted', pass)
-  expect(Object.keys(results())).toEqual(['a', 'b'])
-  expect(results()).toMatchObject({ a: { outcome: 'failed' }, b: { outcome: 'passed', seconds: 5 } })
+  expect(Object.keys(results()).toSorted()).toEqual(['a', 'b'])
+  expect(results()).toMatchObject({ a: { outcome: 'failed', seconds: 5 }, b: { outcome: 'passed', seconds: 5 } })
+})
+
+test('the newer line of a merged record counts, and a damaged one is named', () => {
+  const { results, write } = checkout()
+  const lines = [entry({ outcome: 'failed', at: '2026-02-01T00:00:00Z' }), entry()].map((each) =>
+    JSON.stringify({ id: 'a', ...each }),
+  )
+  write('latest.jsonl', lines.join('\r\n'))
+  expect(results()).toMatchObject({ a: { outcome: 'failed' } })
+  write('latest.jsonl', lines.join('\n').replace('"passed"', '"fine"'))
+  expect(results).toThrow('latest.jsonl:2 is no result')
 })
 
 test.for([

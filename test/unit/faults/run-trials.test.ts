@@ -81,3 +81,10 @@ test('a run for a release gives no faults to an operation that fails without the
   const outcomes = await runRelease(release, twoLabs({ 'down · none': 2 }))
   expect(outcomes.map(({ trial }) => trial.operation)).toEqual(['restart', 'down', 'restart'])
 })
+
+test('a fault for a release that comes too late is tried at an earlier event, and must then happen', async () => {
+  const saved: string[] = []
+  const running: Running = { ...twoLabs({}, []), repeats: false, save: (_, { outcome }) => saved.push(outcome) }
+  await runRelease({ seed: 'one', operations: ['restart'], isWanted: () => true }, running)
+  expect(saved).toEqual(['passed', 'skipped', 'failed'])
+})

@@ -16,9 +16,9 @@ test('failures come first, then changed files for a third of the time, then the 
     changed2: entry({ fileHash: 'earlier' }),
     changed3: entry({ fileHash: 'earlier' }),
     failed: entry({ outcome: 'failed' }),
-    unstable: entry({ outcome: 'unstable' }),
+    unstable: entry({ outcome: 'unstable', at: '2026-01-09T12:00:00Z' }),
   }
-  const ordered = byPriority([...testsIn(results), { id: 'never' }], results, { seconds: 800 })
+  const ordered = byPriority([...testsIn(results), { id: 'never' }], results, { seconds: 1000 })
   expect(ordered.map(({ id }) => id).join(' ')).toBe('failed unstable changed1 changed2 never old recent changed3')
 })
 
@@ -33,9 +33,10 @@ const ciSeconds = 45 * 60
 const files = labTests('full', fullFiles()).filter(({ file }) => file !== everyCommand.file)
 
 test.for([
-  ['no file has', {}],
-  ['all files have', { fileHash: 'earlier' }],
-] as const)('five runs of CI reach all lab files at their recorded times, if %s changed', async ([, changes]) => {
+  ['all have passed', {}],
+  ['all have changed', { fileHash: 'earlier' }],
+  ['all are unstable', { outcome: 'unstable' }],
+] as const)('five runs of CI reach all lab files at their recorded times, if %s', async ([, changes]) => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
   // Failures are left out, as CI is red while there are any.

@@ -33,8 +33,8 @@ describe.for([
     const { [id]: own, ...others } = passed
     const results = { ...others, ...(changes && { [id]: entry({ ...own, ...changes }) }) }
     expect(releaseBlockers(required, results, source)).toEqual([
+      `1 of ${required[script]?.length} are missing: npm run ${script} -- --resume`,
       `  ${why}: ${id}`,
-      `1 of ${required[script]?.length} are missing: npm run ${script} -- --resume\n`,
     ])
   })
 })
