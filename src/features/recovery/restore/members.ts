@@ -1,4 +1,4 @@
-import { memberAt } from '#desired/recorded-members.ts'
+import { isSameMember, memberAt } from '#desired/recorded-members.ts'
 import { placeIn } from '#etcd/reported-url.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
@@ -46,6 +46,12 @@ export function missingMembers(
     ...cluster.nodes.filter(({ name }) => reached(observed, name) === undefined),
     ...old.filter((member) => !isAmong(cluster.nodes, member) && !hasMoved(member)),
   ]
+}
+
+/** The size of the old cluster. `pki/` lacks a survivor whose join was interrupted, although it may vote already. */
+export function countMembers(old: readonly Node[], survivors: readonly Node[], gone: readonly Node[]): number {
+  const unrecorded = survivors.filter((node) => !old.some((member) => isSameMember(node, member)))
+  return Math.max(old.length + unrecorded.length, survivors.length + gone.length)
 }
 
 export function isAmong(members: readonly Node[], node: Node): boolean {

@@ -8,7 +8,7 @@ import type { RecordedMember } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { Session } from '#session/session.ts'
 import { mayHaveServed } from '../on-hosts/lost-members.ts'
-import { isAmong, missingMembers, oldMembers, survivorsOf } from './members.ts'
+import { countMembers, isAmong, missingMembers, oldMembers, survivorsOf } from './members.ts'
 import { isUntouched, restorationOf, type Restoration } from './recorded.ts'
 import type { BeforeRestore } from './run.ts'
 
@@ -61,7 +61,11 @@ export function situationOf(
   const survivors = hasBegun
     ? earlier.survivors.filter((name) => settled !== undefined || observed.hosts.has(name))
     : survivorsOf(cluster, observed)
-  const total = Math.max(old.length, survivors.length + gone.length)
+  const total = countMembers(
+    old,
+    cluster.nodes.filter(({ name }) => survivors.includes(name)),
+    gone,
+  )
   return { session, observed, store, clusterId, gone, missing, survivors, total, earlier, settled, hasEnded, asked }
 }
 

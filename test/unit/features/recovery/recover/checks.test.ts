@@ -9,7 +9,7 @@ import {
   checkStillStopped,
 } from '#features/recovery/recover/checks.ts'
 import { checkGoneNames, checkSilent, checkStillConnected } from '#features/recovery/restore/gone.ts'
-import { missingMembers, namesOf, oldMembers } from '#features/recovery/restore/members.ts'
+import { countMembers, missingMembers, namesOf, oldMembers } from '#features/recovery/restore/members.ts'
 import { isUntouched } from '#features/recovery/restore/recorded.ts'
 import type { ObservedFile, ObservedHost, ObservedState, ReachedHost } from '#observe/state.ts'
 import { checkClusterId } from '#preflight/data/other-cluster.ts'
@@ -120,4 +120,14 @@ test('a living member that an old inventory lacks is to be listed, not switched 
   const old = { ...of, nodes: of.nodes.slice(0, 1) }
   const [problem] = checkStillConnected(old, observed(host(of, 'node1')), of.nodes.slice(1))
   expect(problem?.error.next[0]).toContain('it belongs in nodes of the inventory: node2')
+})
+
+test.each([
+  ['a survivor that pki/ lacks, beside a member without data', [1], [0], [], 2],
+  ['recorded survivors', [0, 1, 2], [0, 1], [], 3],
+  ['an unreachable node that may never have joined', [0, 1], [0], [2], 2],
+  ['no recorded members', [], [0], [1, 2], 3],
+])('the old cluster is counted with %s', (_, old, survivors, gone, total) => {
+  const nodes = (places: number[]) => of.nodes.filter((_node, place) => places.includes(place))
+  expect(countMembers(nodes(old), nodes(survivors), nodes(gone))).toBe(total)
 })
