@@ -109,7 +109,7 @@ function missing(
   const isReplaced =
     joins !== undefined && !['absent', 'joining'].includes(stateOfMember(cluster, joins, observed).kind)
   const isObstacle = isReplaced && unfinishedOperation(observed, local) === undefined
-  const gone = dataGone(cluster, name, host, { observed, waiting, isObstacle })
+  const gone = dataGone(cluster, name, host, { observed, waiting, isObstacle, local })
   const node = cluster.nodes.find((each) => each.name === name)
   const members = memberList(observed)
   if (node === undefined) return gone

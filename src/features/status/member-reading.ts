@@ -11,6 +11,7 @@ import type { ObservedHost, ReachedHost, ObservedState } from '#observe/state.ts
 import { replacement } from '#preflight/data/replacement.ts'
 import { waysWithout } from '#preflight/lost-host.ts'
 import { startAdvice } from '#preflight/start-advice.ts'
+import { typedOperation } from '#preflight/typed-operation.ts'
 import type { StatusReading } from './reading.ts'
 
 export interface MemberReading {
@@ -112,7 +113,9 @@ function memberReading(
 }
 
 /** The drift names the repair of lost data, except beside members that are not adopted, and for a joining one. */
-function repairsIfLost({ cluster, observed, drift }: StatusReading, name: string): string[] {
+function repairsIfLost({ cluster, observed, drift, operation }: StatusReading, name: string): string[] {
+  // A restore admits no repair, also if only the controller still has its record.
+  if (operation !== undefined && typedOperation(operation).name === 'restore') return []
   const isNamed =
     drift.kind === 'seen' ? drift.refused.length > 0 : cluster.nodes.every(({ found }) => found === undefined)
   if (isNamed || !hasLostData(cluster, name, observed)) return waysWithout(cluster, name, observed)

@@ -1,5 +1,6 @@
 import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
+import type { OperationRecord } from '#engine/operation.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
@@ -9,6 +10,8 @@ import { lacksData } from '#observe/data/member-data.ts'
 import { hasQuorum, isHealthy } from '#observe/members.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { startAdvice } from '../start-advice.ts'
+import { typedOperation } from '../typed-operation.ts'
+import { unfinishedOperation } from '../unfinished.ts'
 import { replacement } from './replacement.ts'
 
 interface Circumstances {
@@ -17,6 +20,8 @@ interface Circumstances {
   waiting?: readonly NodeName[]
   /** This member keeps another one from being replaced. */
   isObstacle?: boolean | undefined
+  /** The controller's operation record. */
+  local?: OperationRecord | undefined
 }
 
 /** Names an unmounted file system as the most likely cause, then an interrupted `down`. */
@@ -24,7 +29,7 @@ export function dataGone(
   cluster: Cluster,
   name: NodeName,
   host: ReachedHost,
-  { observed, waiting = [], isObstacle }: Circumstances,
+  { observed, waiting = [], isObstacle, local }: Circumstances,
 ): Problem[] {
   const own = clusterOn(cluster, name)
   const { data, wal } = own.paths
@@ -47,7 +52,7 @@ export function dataGone(
               (aside) =>
                 `there is data in ${aside}: if the removal of the cluster was interrupted, finish it: ${suggest`down`}`,
             ),
-            ...ifLost(cluster, name, { observed, waiting, isObstacle }),
+            ...ifLost(cluster, name, { observed, waiting, isObstacle, local }),
           ],
   })
 }
@@ -56,12 +61,16 @@ export function dataGone(
 function ifLost(
   cluster: Cluster,
   name: NodeName,
-  { observed, waiting = [], isObstacle = false }: Circumstances,
+  { observed, waiting = [], isObstacle = false, local }: Circumstances,
 ): string[] {
   const mayHaveData = cluster.nodes.filter((node) => {
     const host = reached(observed, node.name)
     return host === undefined || !lacksData(clusterOn(cluster, node), host)
   })
+  if (mayHaveData.length > 0 && restoresAllAtOnce(unfinishedOperation(observed, local)))
+    return [
+      `if the data is really lost: switch off the host of ${name}, and finish the restore with ${name} in --gone; the other members then start over with their newest data`,
+    ]
   if (!hasQuorum(cluster, observed) && mayHaveData.length < quorumOf(cluster.nodes.length)) {
     const left = mayHaveData.flatMap((node) => (reached(observed, node.name) === undefined ? [] : [node.name]))
     if (left.length > 0) return restoreDataOf(left)
@@ -77,6 +86,12 @@ function ifLost(
     ...(waiting.length === 0 ? [] : [`start the other members first: ${start}`]),
     `if the data is really lost: ${replacement(cluster, name, observed, { isObstacle })} (starting a known member on an empty directory would corrupt the cluster)`,
   ]
+}
+
+/** Such a restore admits neither a repair nor a new `recover`, and can only continue without the host. */
+function restoresAllAtOnce(record: OperationRecord | undefined): boolean {
+  const operation = record && typedOperation(record)
+  return operation?.name === 'restore' && !operation.throughOneMember
 }
 
 function restoreDataOf(names: readonly NodeName[]): string[] {

@@ -11,14 +11,21 @@ export async function findSource(session: Session, onHost: HostFile, { source }:
   const found = await findFile(session, onHost)
   if (found !== undefined) return found
   const { file, sha256 } = source ?? {}
-  if (file === undefined || sha256 === undefined || !existsSync(file)) throw sourceIsMissing(onHost)
+  if (file === undefined || sha256 === undefined || !existsSync(file))
+    throw sourceIsMissing(onHost, session.cluster.nodes.length > 1)
   return uploadTo(session, onHost.host, { file, sha256, sizeBytes: onHost.sizeBytes })
 }
 
-function sourceIsMissing({ host, path }: HostFile): DeployError {
+function sourceIsMissing({ host, path }: HostFile, hasOtherHosts: boolean): DeployError {
   return refusedError({
     host,
     message: `the chosen data is no longer on this host: ${path} is missing`,
-    next: ['if the file can be brought back, do that and run the same command again', startOver('FILE')],
+    next: [
+      'if the file can be brought back, do that and run the same command again',
+      ...(hasOtherHosts
+        ? [`or switch off the host of ${host}, and add ${host} to --gone: the data is then chosen again`]
+        : []),
+      startOver('FILE'),
+    ],
   })
 }

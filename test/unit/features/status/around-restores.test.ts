@@ -6,6 +6,7 @@ import type { StatusReading } from '#features/status/reading.ts'
 import { recordedVoters } from '#features/status/recorded-voters.ts'
 import type { ReachedHost } from '#observe/state.ts'
 import { decideFormation } from '#preflight/bootstrap-state.ts'
+import { dataGone } from '#preflight/data/missing.ts'
 import { lostQuorumProblems } from '#preflight/lost-host.ts'
 import { noColors } from '#ui/colors.ts'
 import { away, cluster, etcd, host, reading, stopped } from '../../observe/samples.ts'
@@ -73,6 +74,21 @@ describe('during a restore', () => {
   test('the data that it has renamed is not reported as gone', () => {
     const refused = [refusedError({ host: 'node1', message: 'its data is gone', next: 'run down' })]
     expect(text({ ...ended, drift: { kind: 'seen', changes: [], refused } })).not.toContain('run down')
+  })
+
+  test('that only the controller has recorded, a lost host gets no repair that would be refused', () => {
+    expect(text(reading({ node3: away }))).toContain('member replace node3')
+    expect(text(reading({ node3: away }, { operation }))).not.toMatch(/member (replace|remove)/)
+  })
+
+  test.each([
+    ['all members', {}, true],
+    ['one member', { onHost: { host: 'node1' } }, false],
+  ])('on %s, a member without data leads to --gone only if nothing else helps', (_, args, isNamed) => {
+    const data = new Map(['snap', 'wal'].map((each) => [`/var/lib/etcd/member/${each}`, {} as never]))
+    const { observed } = reading({ node1: host(three, 'node1', { files: data }), node3: unused('node3') })
+    const [problem] = dataGone(three, 'node3', unused('node3'), { observed, local: { ...operation, args } })
+    expect(problem?.error.next.join().includes('with node3 in --gone')).toBe(isNamed)
   })
 
   test('that still runs, the only advice is to wait', () => {
