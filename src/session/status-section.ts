@@ -1,3 +1,4 @@
+import type { OperationRecord } from '#engine/operation.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import type { ObserveContext } from '#observe/hosts.ts'
 import type { RejectedSource } from '#observe/network/rejected-sources.ts'
@@ -41,6 +42,7 @@ export interface StatusFacts {
   rejected?: readonly RejectedSource[]
   /** Undefined if no member has answered. */
   clusterId: string | undefined
+  operation?: OperationRecord | undefined
   now: Date
 }
 

@@ -125,6 +125,17 @@ test('status warns of a member that has not restarted since pki/ requires the na
   expect([codesWith({}), codesWith({ ETCD_PEER_CERT_ALLOWED_CN: 'x' })]).toEqual([['peer-port-open'], undefined])
 })
 
+test('during tls enable, status does not suggest tls isolate-peers, which would be refused', async () => {
+  const store = await newStore()
+  await store.setPeerName('required')
+  const observed = { hosts: new Map([['node1', host(plain, 'node1')]]) }
+  const operation = { name: 'tls enable', args: {}, finish: '', since: '', controller: '', told: [] }
+  const facts = { cluster: plain, observed, operation, wire: new Map(), clusterId: undefined, now: new Date() }
+  expect(peerPortSection.evaluate(facts, store).warnings).toMatchObject([
+    { next: [expect.stringContaining('finish tls enable')] },
+  ])
+})
+
 test('only an adopted cluster is warned that it loses the way back', async () => {
   const ca = await sampleCa()
   const leaves = [{ ...(await makeLeaf(ca, leafRequest())), name: 'node1', kind: 'peer' as const }]

@@ -4,6 +4,7 @@ import { peerPortOf } from '#desired/peer-port.ts'
 import { reachedHosts } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { openPeerPort } from '#preflight/certificates/peer-port.ts'
+import { recordNames } from '#preflight/unfinished.ts'
 import type { StatusFacts, StatusSection } from '#session/status-section.ts'
 
 /** Warns if clients can get around their roles at the peer port. */
@@ -23,7 +24,10 @@ export const peerPortSection: StatusSection<object, PkiStore | undefined> = {
 }
 
 /** `pki/` records the goal before the restarts, which may have been interrupted. */
-function notRestarted({ cluster, observed }: StatusFacts, pki: PkiStore | undefined): ErrorFacts | undefined {
+function notRestarted(
+  { cluster, observed, operation }: StatusFacts,
+  pki: PkiStore | undefined,
+): ErrorFacts | undefined {
   if (pki?.peerName !== 'required' || cluster.tls.mode === 'off') return undefined
   const limits = ['ETCD_PEER_CERT_ALLOWED_CN', 'ETCD_PEER_CERT_ALLOWED_HOSTNAME']
   const names = reachedHosts(observed).flatMap(([name, { process }]) =>
@@ -33,6 +37,8 @@ function notRestarted({ cluster, observed }: StatusFacts, pki: PkiStore | undefi
   return {
     code: 'peer-port-open',
     message: `the peer port of ${names.join(', ')} still admits clients: the restart for this change is missing`,
-    next: `run the interrupted command again, or: ${suggest`tls isolate-peers`}`,
+    next: recordNames(operation).includes('tls enable')
+      ? 'finish tls enable, which restarts the members'
+      : `run the interrupted command again, or: ${suggest`tls isolate-peers`}`,
   }
 }
