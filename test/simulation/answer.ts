@@ -27,9 +27,8 @@ interface Problem {
   message: string
 }
 
-/** The model has no backups, so `recover` is not among these. */
 const changesMembers =
-  /^(start|restart|up|upgrade|member (add|remove|replace)|change-ip|tls|rotate-certs|adopt --|exec --rolling)/
+  /^(start|restart|up|upgrade|member (add|remove|replace)|change-ip|tls|rotate-certs|adopt --|exec --rolling|recover|snapshot restore|space --reclaim|unplug|disarm)/
 
 /** Reads the output of a run on the model or on the lab. */
 export function answerOf(exitCode: number | null, output: string): Answer {
@@ -43,9 +42,13 @@ export function answerOf(exitCode: number | null, output: string): Answer {
     exitCode,
     codes: [...new Set(problems.flatMap(({ code }) => code ?? []))],
     message: problems[0]?.message ?? '',
-    advice: [...new Set(advice.map((command) => command.replace(/ -i \S+/, '')))].filter((each) =>
-      changesMembers.test(each),
-    ),
+    advice: [
+      ...new Set(
+        [...advice, ...manualActsIn(JSON.stringify([status?.alarms, errors]))].map((command) =>
+          command.replace(/ -i \S+/, '').replace(`${process.cwd()}/`, ''),
+        ),
+      ),
+    ].filter((each) => changesMembers.test(each)),
     pauses: lines.flatMap(({ type, stage = '' }) => (type === 'pause' ? stage : [])),
     asksForDowntime: JSON.stringify(errors).includes('--allow-downtime'),
   }
@@ -59,6 +62,12 @@ function adviceOfStatus({ members, operation, drift, ...rest }: ClusterStatus): 
     ...(drift.changes.length > 0 && drift.refused.length === 0 && operation === null ? ['up'] : []),
     ...adviceIn(rest),
   ]
+}
+
+/** Returns the steps for advice that is no command of etcd-deploy. */
+function manualActsIn(text: string): string[] {
+  const hosts = text.match(/(?<=switch off the host of )node\d/g) ?? []
+  return [...hosts.map((node) => `unplug ${node}`), ...(text.includes('etcdctl alarm disarm') ? ['disarm'] : [])]
 }
 
 function adviceIn(value: unknown): string[] {

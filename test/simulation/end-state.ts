@@ -17,7 +17,9 @@ export function isHealthy(world: World): boolean {
 export function leftoverIn(world: World): string | undefined {
   if (localRecord(world) !== undefined) return 'the controller keeps a record'
   if (world.etcd.downgradeTo !== undefined) return 'the downgrade stays enabled'
-  const holder = world.machines.find(({ files }) => [...files.keys()].some((path) => path.endsWith('/operation.json')))
+  const holder = world.machines.find(
+    ({ files, isDead }) => !isDead && [...files.keys()].some((path) => path.endsWith('/operation.json')),
+  )
   return holder && `${holder.node} keeps a record`
 }
 
@@ -64,9 +66,9 @@ function factsOf(machine: Machine, peerUrl: string | undefined, before: World): 
     ...settings.map(([name, value]) => `${name}=${value}`),
     ...certificates,
     ...machine.redirects.map((rule) => `the redirect ${rule}`),
-    // Renamed data and the files of a previous tool stay for ever.
+    // Renamed data and the files of a previous tool stay for ever. A new member has missed no compaction.
     ...[...machine.files.keys()]
-      .filter((path) => !/\/member[.-]|^\/(etc\/(pki|default)|usr\/bin)|\/adopted/.test(path))
+      .filter((path) => !/\/member[.-]|^\/(etc\/(pki|default)|usr\/bin)|\/adopted|\/reclaimed$/.test(path))
       .map((path) => `the file ${path}`),
   ]
 }

@@ -1,6 +1,5 @@
-import { quorumOf, voters, votersWithData } from './model/etcd.ts'
 import { unitPath } from './model/service.ts'
-import type { World } from './model/world.ts'
+import { storesOn, type World } from './model/world.ts'
 
 export interface Finding {
   check: 'Safe' | 'Honest' | 'Live' | 'Same end'
@@ -13,13 +12,13 @@ export interface Finding {
 
 /** The states from which no advice in the simulation can lead out. They are exempt from Honest and Live. */
 export function isBeyondAdvice(world: World): boolean {
-  // Only a restore helps if the majority has lost its data.
-  const isMajorityLost = votersWithData(world).length < quorumOf(voters(world).length)
+  // The model has no backups.
+  const isAllLost = world.machines.flatMap(storesOn).length === 0
   // Only its previous tool can start a member that is not adopted yet.
   const isForeignStopped = world.machines.some(
     ({ process, data, files }) => data && !process && files.has('/etc/default/etcd') && files.has(unitPath('etcd')),
   )
-  return isMajorityLost || isForeignStopped
+  return isAllLost || isForeignStopped
 }
 
 interface Excuse {

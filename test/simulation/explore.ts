@@ -1,11 +1,12 @@
+import { flawInData } from './end-data.ts'
 import { differenceOf, isHealthy, leftoverIn } from './end-state.ts'
 import { isBeyondAdvice, type Finding } from './excuses.ts'
 import type { World } from './model/world.ts'
 import type { Setting } from './scenarios.ts'
 import type { Start } from './starts.ts'
 import { stateKey } from './state-key.ts'
-import { perform, type Outcome } from './steps.ts'
-import { acceptsDowntime, choicesIn, replaceableNode, type Choice } from './user.ts'
+import { isCommand, perform, takeStep, type Outcome } from './steps.ts'
+import { acceptsDowntime, choicesIn, localRecord, replaceableNode, type Choice } from './user.ts'
 
 export interface Result {
   /** The states after a cut and a fault. */
@@ -45,6 +46,7 @@ export class Exploration {
   async run(starts: readonly Start[], detours: number): Promise<Result> {
     // Breadth first, so that each finding has a short trace.
     const queue: { position: Position; trace: string[]; detours: number }[] = []
+    await this.#checkRefusal()
     for (const { world, trace } of starts)
       queue.push({ position: await this.#readStatus(world, trace), trace, detours })
     for (const { position, trace, detours: left } of queue) {
@@ -61,8 +63,18 @@ export class Exploration {
     return { starts: starts.length, commands: this.#outcomes.size, findings: [...this.#findings.values()] }
   }
 
+  async #checkRefusal(): Promise<void> {
+    const { scenario, before } = this.#setting
+    const { refused, commands } = scenario
+    if (refused === undefined) return
+    const { answer, world } = await this.#perform(before, refused, [refused])
+    if (choicesIn(world, answer.advice)[0]?.command !== commands[0])
+      this.#report('Live', `${refused} does not name ${commands[0]}: ${answer.message}`, [refused])
+  }
+
   async #follow({ world }: Position, { command, mustWork }: Choice, before: string[]): Promise<Position> {
     const trace = [...before, command]
+    if (!isCommand(command)) return this.#readStatus(await takeStep(this.#setting, world, command), trace)
     const outcome = await this.#perform(world, command, trace)
     if (outcome.answer.exitCode === 0) return this.#readStatus(outcome.world, trace)
     if (acceptsDowntime(world, outcome.answer))
@@ -81,14 +93,18 @@ export class Exploration {
   }
 
   async #readStatus(world: World, trace: string[]): Promise<Position> {
+    const { scenario, before } = this.#setting
+    const { isRepeated, restores, commands } = scenario
+    // Before the record is written, only the user knows of a restore.
+    const hasBegun = localRecord(world) !== undefined || world.etcd.id !== before.etcd.id || world.user.hasGivenUp
+    if (restores !== undefined && !hasBegun) return this.#positionOf(world, choicesIn(world, commands))
     const { exitCode, advice } = (await this.#perform(world, 'status', [...trace, 'status'])).answer
-    const { isRepeated, commands } = this.#setting.scenario
     const choices = choicesIn(world, advice)
     const lost = replaceableNode(world)
     if (lost !== undefined && !choices.some(({ command }) => command.startsWith(`member replace ${lost}`)))
       this.#report('Live', `status does not name the replacement of ${lost}`, trace)
     if (exitCode !== 0) return this.#positionOf(world, choices)
-    if (isRepeated && differenceOf(world, this.#expected, this.#setting.before)) {
+    if (isRepeated && differenceOf(world, this.#expected, before)) {
       const [command = ''] = commands
       const again = await this.#perform(world, command, [...trace, command])
       const isDone = again.answer.exitCode === 0 && this.#keyOf(again.world) === this.#keyOf(world)
@@ -120,7 +136,9 @@ export class Exploration {
     const { before } = this.#setting
     if (!isHealthy(world)) return this.#report('Same end', 'status calls an unhealthy cluster healthy', trace)
     const difference =
-      leftoverIn(world) ?? (world.user.hasGivenUp ? undefined : differenceOf(world, this.#expected, before))
+      leftoverIn(world) ??
+      flawInData(world, this.#setting) ??
+      (world.user.hasGivenUp ? undefined : differenceOf(world, this.#expected, before))
     if (difference !== undefined) this.#report('Same end', difference, trace)
     const plan = async (of: World) => (await this.#perform(of, 'plan', [...trace, 'plan'])).answer.exitCode
     const exitCode = await plan(world)

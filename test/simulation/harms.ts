@@ -1,7 +1,7 @@
 import { machineRunning } from './model/etcd.ts'
 import type { World } from './model/world.ts'
 import type { Setting } from './scenarios.ts'
-import { lostNodes } from './user.ts'
+import { endsCluster, lostNodes } from './user.ts'
 
 /**
  * Returns a function that watches one command, and names the harm if the cluster must not be in a state. The model
@@ -16,11 +16,14 @@ export function harmsOf(
   const working = start.etcd.members.find(
     (member) => member.name === replaced && machineRunning(start, member) && !lostNodes(start).includes(replaced),
   )
+  const mayStop = command.includes('--allow-downtime') || endsCluster(start, command)
+  const mustBeClosed = before.etcd.store.auth.isOn && command !== 'auth disable'
   let hadQuorum = start.etcd.leader !== undefined
   return (world) => {
     const hasQuorum = world.etcd.leader !== undefined
-    if (hadQuorum && !hasQuorum && !command.includes('--allow-downtime')) return 'loses the quorum'
+    if (hadQuorum && !hasQuorum && !mayStop) return 'loses the quorum'
     hadQuorum = hasQuorum
+    if (hasQuorum && mustBeClosed && !world.etcd.store.auth.isOn) return 'serves clients without authentication'
     if (working && !world.etcd.members.some(({ id }) => id === working.id)) return 'removes a member that works'
     const behind = world.machines.map((machine) => (machine.process && scenario.pausesBehind?.(machine, before)) ?? 0)
     if (Math.max(...behind) > world.user.pausesPassed) return 'passes a pause by itself'

@@ -4,7 +4,7 @@ import { unreachable } from '#host/ssh-config/reach.ts'
 import type { Scene } from './model/service.ts'
 import { machineAt, type Machine } from './model/world.ts'
 import { modelOf } from './scripts/all.ts'
-import { ScriptFailure } from './scripts/call.ts'
+import { ScriptFailure, type Call } from './scripts/call.ts'
 import { scriptNames } from './stand-ins/shell-file.ts'
 
 /** The scene of a command, with what its hosts report besides. */
@@ -32,12 +32,14 @@ export function connectTo(
 }
 
 function hostOf(scene: RunScene, machine: Machine, name: string): Host {
-  const run: Host['run'] = async (scripts, { onBlock, afterFailure }) => {
+  const lent = new Map<string, string>()
+  const run: Host['run'] = async (scripts, { onBlock, afterFailure, stdoutTo }) => {
     const result: RunResult = { blocks: [], stderr: '', durationMs: 1 }
     for (const [index, script] of scripts.entries()) {
       onBlock?.(index, 'begin')
-      const { stderr, ...block } = await execute(scene, machine, name, script)
-      result.blocks.push(block)
+      const { stderr, ...block } = await execute(scene, machine, name, script, lent)
+      stdoutTo?.(Buffer.from(block.stdout, 'latin1'))
+      result.blocks.push(stdoutTo ? { ...block, stdout: '' } : block)
       result.stderr += stderr
       onBlock?.(index, 'end', block.code)
       if (block.code !== 0 && afterFailure !== 'continue') break
@@ -60,10 +62,11 @@ function hostOf(scene: RunScene, machine: Machine, name: string): Host {
   }
 }
 
-async function execute(scene: RunScene, machine: Machine, node: string, script: Script) {
+async function execute(scene: RunScene, machine: Machine, node: string, script: Script, lent: Call['loan']['files']) {
   const { text, files = [], changes = false } = script
   const args = [...(script.args ?? [])]
-  const names = scriptNames(text)
+  const [assignment = '', folder] = /^ed_loan=(.*)\n/.exec(text) ?? []
+  const names = scriptNames(text.slice(assignment.length))
   if (changes) {
     scene.mayBeCut()
     scene.world.nowMs += 10
@@ -75,13 +78,14 @@ async function execute(scene: RunScene, machine: Machine, node: string, script: 
       const model = modelOf(name)
       if (model === undefined) throw new Error(`test/simulation/scripts/all.ts has no model of this script: ${name}`)
       const mayBeCut = (): void => scene.mayBeCut(`${node}: a part of ${name}`)
-      const output = model({ ...scene, machine, args, files, mayBeCut })
+      const output = model({ ...scene, machine, args, files, loan: { files: lent, folder }, mayBeCut })
       // Other hosts run only while this one waits.
       stdout += (output instanceof Promise ? await output : output) ?? ''
     }
     return { code: 0, stdout, stderr: '' }
   } catch (error) {
-    if (error instanceof ScriptFailure) return { code: 1, stdout: stdout + error.stdout, stderr: error.message }
+    if (error instanceof ScriptFailure)
+      return { code: error.code, stdout: stdout + error.stdout, stderr: error.message }
     scene.onDefect(error as Error)
     throw error
   } finally {

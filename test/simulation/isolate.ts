@@ -1,6 +1,6 @@
-import { hash, X509Certificate } from 'node:crypto'
+import crypto, { hash, X509Certificate } from 'node:crypto'
 import fs from 'node:fs'
-import { enableCompileCache, registerHooks, syncBuiltinESMExports } from 'node:module'
+import { enableCompileCache, registerHooks, syncBuiltinESMExports, type ResolveFnOutput } from 'node:module'
 import { Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,13 +11,14 @@ import { pathToFileURL } from 'node:url'
 const standIns = {
   'base/shell-file.ts': 'shell-file.ts',
   'binaries/get.ts': 'binaries.ts',
+  'features/past/read-snapshot.ts': 'read-snapshot.ts',
   'host/connect.ts': 'connect.ts',
   'observe/parse/host.ts': 'read-host.ts',
   'snapshots/download.ts': 'download.ts',
 }
 
-/** The time of this process. */
-export const clock = { of: { nowMs: 0 } }
+/** The time of this process. The date is that of a world, and may go back. `skippedMs` only grows. */
+export const clock = { of: { nowMs: 0 }, skippedMs: 0 }
 
 /**
  * Cuts this process off from the network, the real time and the user's files, and enters an empty directory for the
@@ -28,7 +29,7 @@ export function isolate(): void {
   const home = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'etcd-deploy-simulation-')))
   process.on('exit', () => fs.rmSync(home, { recursive: true, force: true }))
   process.umask(0o077)
-  process.env = { HOME: home, USER: 'user', NO_COLOR: '1' }
+  process.env = { HOME: home, USER: 'user', NO_COLOR: '1', ROOT_PASSWORD: 'password of the simulation' }
   fs.mkdirSync(join(home, 'controller'))
   process.chdir(join(home, 'controller'))
   // No question may wait for the terminal.
@@ -39,6 +40,7 @@ export function isolate(): void {
   fs.fsyncSync = () => {}
   useClock()
   cacheSignatures()
+  cheapenScrypt()
   syncBuiltinESMExports()
   replaceModules(pathToFileURL(home).href)
 }
@@ -49,8 +51,12 @@ function useClock(): void {
     construct: (real, args) => Reflect.construct(real, args.length === 0 ? [now()] : args) as Date,
     get: (real, key) => (key === 'now' ? now : (Reflect.get(real, key) as unknown)),
   })
+  // Deadlines must pass, and a cache of one command must have expired for the next.
+  const elapsed = performance.now.bind(performance)
+  performance.now = () => elapsed() + clock.skippedMs
   timers.setTimeout = <T>(ms = 0, value?: T) => {
     clock.of.nowMs += ms
+    clock.skippedMs += ms
     return timers.setImmediate(value)
   }
 }
@@ -67,14 +73,25 @@ function cacheSignatures(): void {
   }
 }
 
+/** At its real cost, the hash of root's password would take longer than the rest of a command. */
+function cheapenScrypt(): void {
+  const scrypt = (password: string, salt: string, length: number, done: (error: null, key: Buffer) => void): void =>
+    done(null, crypto.scryptSync(password, salt, length, { cost: 2 }))
+  Object.assign(crypto, { scrypt })
+}
+
 function replaceModules(home: string): void {
   const urlOf = (path: string): string => new URL(path, import.meta.url).href
   const replaced = new Map(
     Object.entries(standIns).map(([real, own]) => [urlOf(`../../src/${real}`), urlOf(`stand-ins/${own}`)]),
   )
+  // Each command imports its modules again.
+  const resolved = new Map<string, ResolveFnOutput>()
   registerHooks({
     resolve(specifier, context, next) {
-      const found = next(specifier, context)
+      const request = `${context.parentURL} ${specifier} ${[...context.conditions].join()}`
+      const found = resolved.get(request) ?? { ...next(specifier, context), shortCircuit: true }
+      resolved.set(request, found)
       if (!found.url.startsWith(`${home}/`)) return found
       // Node runs a module once, but the inventory differs from state to state.
       return { ...found, url: `${found.url}?${hash('sha1', fs.readFileSync(new URL(found.url)))}` }

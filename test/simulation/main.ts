@@ -8,7 +8,7 @@ import { scenarios } from './scenarios.ts'
 import type { Job, Reply } from './worker.ts'
 
 const usage = `npm run test:simulation -- [SCENARIO…] [OPTION…]
-  --sample         begins with only a few states of each scenario; SEED=N chooses others
+  --sample         follows only the first advice, from a few states of each scenario; SEED=N chooses others
   --wide           tries each fault on each node at each cut, and more alternatives; much slower
   --replay TRACE   prints the output of the commands of one trace; with --json, their exit codes and advice
   --workers N      the number of processes

@@ -4,6 +4,7 @@ import { readController, writeController } from './controller.ts'
 import type { RunScene } from './hosts.ts'
 import { clock } from './isolate.ts'
 import { copyOf, type World } from './model/world.ts'
+import { endsCluster } from './user.ts'
 
 export interface Run {
   exitCode: number
@@ -37,6 +38,7 @@ export async function runCommand(
   const world = copyOf(before)
   world.nowMs += 60_000
   clock.of = world
+  clock.skippedMs += 60_000
   writeController(world.controller)
   resetSuggestions()
   const harms = new Set<string>()
@@ -44,6 +46,7 @@ export async function runCommand(
   const printed = { text: '' }
   scene = {
     world,
+    endsCluster: endsCluster(before, args.join(' ')),
     onHarm: (message) => harms.add(message),
     onSettled: () => {
       const harm = harmIn?.(world)

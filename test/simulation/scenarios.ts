@@ -14,6 +14,10 @@ export interface Scenario {
   faults: string[]
   /** The command may leave no record: the user repeats it when the cluster is healthy. */
   isRepeated?: true
+  /** The snapshot on the controller whose data the operation restores. */
+  restores?: string
+  /** The command that the user tries first. Its refusal must lead to `commands`. */
+  refused?: string
   /** Returns how many of the operation's pauses this running member has left behind. */
   pausesBehind?(machine: Machine, before: World): number
 }
@@ -28,7 +32,14 @@ export interface Setting {
 const inRollingChange = ['stop node1', 'wipe node2', 'kill node1', 'kill node2']
 /** node1 gets the requests, and node5 joins or leaves. */
 const inMemberChange = ['stop node3', 'wipe node3', 'kill node1', 'stop node5', 'wipe node5', 'kill node5']
+/** In a recovery, node2 has the newest data. */
+const inRestore = ['stop node1', 'wipe node2', 'kill node2']
+/** node1 has raised the alarm. */
+const inReclaim = ['stop node2', 'wipe node2', 'kill node1']
 const ca = ['rotate-certs --ca', 'rotate-certs --ca --continue', 'rotate-certs --ca --continue']
+/** Of the two survivors, node1 has missed a write. */
+const lossOfQuorum = ['stop node1', 'put newest', 'kill node3', 'kill node4', 'kill node5']
+const backup = ['put saved', 'snapshot save backup.db', 'put unsaved']
 
 export const scenarios: Record<string, Scenario> = {
   upgrade: { ...cluster({ version: '3.6.17' }), commands: ['upgrade 3.7.4'], faults: inRollingChange },
@@ -95,11 +106,62 @@ export const scenarios: Record<string, Scenario> = {
     faults: [],
   },
   'replace-in-tls-enable': {
-    ...cluster({ tls: 'off' }, 'tls enable', 'kill node3'),
+    ...cluster({ tls: 'off', hasPassword: true }, 'tls enable', 'kill node3'),
     commands: ['member replace node3 --with 10.0.0.9', 'tls enable --continue'],
     faults: [],
     pausesBehind: pausesOfTls,
   },
+  'tls-enable-with-login': {
+    ...cluster({ tls: 'off', hasPassword: true }),
+    commands: ['tls enable', 'tls enable --continue'],
+    faults: ['wipe node2'],
+    pausesBehind: pausesOfTls,
+  },
+  login: {
+    ...cluster({ tls: 'off', hasPassword: true }),
+    commands: ['up'],
+    faults: ['forget node1', 'forget node1; wipe node2', 'stop node1', 'kill node1'],
+  },
+  recover: {
+    ...cluster({ nodes: 5, tls: 'off', hasPassword: true }, 'put first', ...lossOfQuorum),
+    commands: ['recover --gone node3,node4,node5'],
+    faults: inRestore,
+  },
+  'recover-large': {
+    ...cluster({ nodes: 5 }, 'put-large first', ...lossOfQuorum),
+    commands: ['recover --gone node3,node4,node5'],
+    faults: inRestore,
+  },
+  'returned-host': {
+    ...cluster(
+      { tls: 'off' },
+      'put first',
+      'unplug node2',
+      'kill node3',
+      'recover --gone node2,node3',
+      'boot node2',
+      'enter node2',
+    ),
+    refused: 'member add node2',
+    commands: ['member remove node2', 'member add node2'],
+    faults: ['boot node2'],
+  },
+  restore: {
+    ...cluster({ tls: 'off' }, ...backup, 'down'),
+    commands: ['snapshot restore backup.db'],
+    restores: 'backup.db',
+    faults: inRestore,
+  },
+  'restore-replace': {
+    // The snapshot has authentication off, so the restore must patch it.
+    ...cluster({ tls: 'off', hasPassword: true }, 'auth disable', ...backup, 'auth enable'),
+    commands: ['snapshot restore --replace backup.db'],
+    restores: 'backup.db',
+    faults: inRestore,
+  },
+  // Of five members, one can be defragmented while another is stopped.
+  reclaim: { ...cluster({ nodes: 5, tls: 'off' }, 'fill 10%'), commands: ['space --reclaim'], faults: inReclaim },
+  'reclaim-quota': { ...cluster({ tls: 'off' }, 'fill 100%'), commands: ['space --reclaim'], faults: inReclaim },
   'no-operation': {
     ...cluster({ nodes: 5 }),
     commands: ['up'],
@@ -122,17 +184,20 @@ interface Shape {
   version?: string
   tls?: 'off' | 'mutual'
   hasSecondAddresses?: true
+  /** Authentication is on, and root has a password. */
+  hasPassword?: true
 }
 
 function cluster(shape: Shape, ...more: string[]): Pick<Scenario, 'begin' | 'setUp'> {
   const { nodes = 3, members = nodes, version = '3.6.17', tls = 'mutual' } = shape
   const lines = Array.from({ length: members }, (_, index) => nodeLine(`node${index + 1}`))
+  const auth = shape.hasPassword ? "  auth: { root: { password: { env: 'ROOT_PASSWORD' } } },\n" : ''
   const text = `export default {
   cluster: 'prod',
   version: '${version}',
   tls: { mode: '${tls}' },
   ssh: { user: 'root' },
-  nodes: {
+${auth}  nodes: {
 ${lines.join('')}  },
 }
 `

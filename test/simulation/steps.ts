@@ -1,7 +1,11 @@
 import { answerOf, type Answer } from './answer.ts'
 import { harmsOf } from './harms.ts'
+import { lockedOutNodes } from './locked-out.ts'
+import { clientActs } from './model/clients.ts'
 import { faults, strike, type Fault } from './model/faults.ts'
 import { asFoundCluster } from './model/found-cluster.ts'
+import { settle, unwatched } from './model/service.ts'
+import type { Store } from './model/store.ts'
 import { copyOf, machineOf, type World } from './model/world.ts'
 import { runCommand } from './run-command.ts'
 import { nodeLine, type Scenario, type Setting } from './scenarios.ts'
@@ -12,6 +16,7 @@ import { decide } from './user.ts'
 //   upgrade 3.7.4      a command
 //   upgrade 3.7.4 @5   a command that is killed at its fifth cut; with @NAME.sh, after the first run of that script
 //   kill node3         a fault
+//   put KEY            an act of clients
 //   disown             the cluster looks as if a person had set it up
 //   enter node5        the user enters a node in the inventory
 
@@ -28,16 +33,33 @@ export interface Cut {
   after: string
 }
 
+/** Many scenarios begin with the same cluster. */
+const prepared = new Map<string, World>()
+
 export async function setUp(scenario: Scenario): Promise<Setting> {
   let world = scenario.begin()
-  for (const step of scenario.setUp)
-    world = await takeStep({ scenario: { ...scenario, pausesBehind: () => 0 }, before: world }, world, step, true)
-  return { scenario, before: world }
+  let history = stateKey(world)
+  for (const step of scenario.setUp) {
+    history += `; ${step}`
+    const setting = { scenario: { ...scenario, pausesBehind: () => 0 }, before: world }
+    world = prepared.get(history) ?? (await takeStep(setting, world, step, true))
+    prepared.set(history, world)
+  }
+  // A node that the set-up has given up may be part of the operation.
+  return { scenario, before: { ...world, user: { ...world.user, removedNodes: [] } } }
+}
+
+/** Whether the step is a command of etcd-deploy. */
+export function isCommand(step: string): boolean {
+  const [word = ''] = step.split(' ')
+  return ![...Object.keys({ ...faults, ...clientActs }), 'disown', 'enter'].includes(word)
 }
 
 export async function takeStep(setting: Setting, world: World, step: string, mustWork = false): Promise<World> {
   const [word = '', node = ''] = step.split(' ')
   if (Object.hasOwn(faults, word)) return withFault(world, step)
+  const act = clientActs[word]
+  if (act !== undefined) return withStore(world, act(world, node))
   if (word === 'disown') return asFoundCluster(world)
   if (word === 'enter') return withNode(world, node)
   const [command = '', cut] = step.split(' @')
@@ -64,6 +86,8 @@ export async function perform(setting: Setting, before: World, command: string, 
   const run = await runCommand(start, withOptions(command, '--yes', '--json'), { harmIn, ...(cuts && { onCut }) })
   const answer = answerOf(run.exitCode, run.output)
   const { world, harms } = run
+  const lockedOut = lockedOutNodes(world).filter((node) => !lockedOutNodes(start).includes(node))
+  if (answer.exitCode === 0) harms.push(...lockedOut.map((node) => `leaves etcdctl on ${node} without a login`))
   readPauses(world, answer)
   // A refused command has decided nothing.
   if (answer.exitCode === 3) Object.assign(world.user, { ...before.user, pausesRead: world.user.pausesRead })
@@ -90,6 +114,14 @@ export function withFault(before: World, step: string): World {
   const machine = machineOf(world, node)
   if (machine === undefined) throw new Error(`there is no host of ${node}`)
   strike(world, fault, machine)
+  return world
+}
+
+function withStore(before: World, store: Store): World {
+  if (before.etcd.leader === undefined) throw new Error('the cluster accepts no write')
+  const world = copyOf(before)
+  world.etcd.store = store
+  settle(unwatched(world))
   return world
 }
 

@@ -1,6 +1,15 @@
 import type { Answer } from './answer.ts'
-import { voters, votersWithData } from './model/etcd.ts'
-import { inventoryNodes, inventoryOf, machineAt, machineOf, spareAddresses, type World } from './model/world.ts'
+import { isMajorityLost, machineRunning, voters, votersWithData } from './model/etcd.ts'
+import {
+  inventoryNodes,
+  inventoryOf,
+  machineAt,
+  machineOf,
+  spareAddresses,
+  storesOn,
+  type Machine,
+  type World,
+} from './model/world.ts'
 
 // The user knows what has happened to the hosts, and so which conditions of advice hold, such as "if the host is lost".
 
@@ -14,7 +23,9 @@ export interface Choice {
 /** Returns the advice that the user would consider, that whose condition holds first. */
 export function choicesIn(world: World, advice: readonly string[]): Choice[] {
   const choices = advice.flatMap((command) => judge(world, command) ?? [])
-  return choices.toSorted((a, b) => Number(b.mustWork) - Number(a.mustWork))
+  // Of the hosts that may be forgotten, the first stands for all.
+  const [, ...alike] = choices.filter(({ command }) => command.startsWith('member remove 10.'))
+  return choices.filter((choice) => !alike.includes(choice)).toSorted((a, b) => Number(b.mustWork) - Number(a.mustWork))
 }
 
 /** Two members cannot restart without downtime. A user who has removed the third one accepts that. */
@@ -26,11 +37,17 @@ export function acceptsDowntime(world: World, { asksForDowntime }: Answer): bool
 export function decide(before: World, command: string): World {
   const user = { ...before.user }
   const [, removed] = /^member remove (\S+)$/.exec(command) ?? []
-  if (removed !== undefined)
-    user.removedNodes = [...new Set([...user.removedNodes, nodeNamed(before, removed)])].toSorted()
+  const leaving = removed === undefined ? goneIn(command) : [nodeNamed(before, removed)]
+  user.removedNodes = [...new Set([...user.removedNodes, ...leaving])].toSorted()
   if (command.includes('--continue')) user.pausesPassed = user.pausesRead.length
   if (givesUp(before, command)) user.hasGivenUp = true
   return { ...before, user }
+}
+
+/** Whether this command may stop all members and rename their data. An unfinished restore may have to start over. */
+export function endsCluster(world: World, command: string): boolean {
+  if (/^(down|snapshot restore --replace)/.test(command)) return true
+  return restores.test(command) && (isMajorityLost(world) || isRestoring(world))
 }
 
 /** Returns the nodes whose host or data is gone, and that etcd or the inventory still has. */
@@ -42,11 +59,12 @@ export function lostNodes(world: World): string[] {
   )
 }
 
-/** Returns the one lost voter of a cluster with quorum. No operation may keep it from being replaced. */
+/** Returns the one lost voter of a cluster with quorum. No operation but a restore may keep it from being replaced. */
 export function replaceableNode(world: World): string | undefined {
   const [node = '', ...others] = lostNodes(world)
   const isVoter = inventoryNodes(world).includes(node) && voters(world).some(({ name }) => name === node)
   return isVoter &&
+    !isRestoring(world) &&
     others.length === 0 &&
     votersWithData(world).length === voters(world).length - 1 &&
     world.etcd.leader !== undefined
@@ -55,10 +73,14 @@ export function replaceableNode(world: World): string | undefined {
 }
 
 function judge(world: World, command: string): Choice | undefined {
+  if (restores.test(command)) return judgeRestore(world, command)
   const lost = lostNodes(world)
   const [, repair, node = '', address] = /^member (remove|replace) (\S+)(?: --with (\S+))?$/.exec(command) ?? []
   const isDead = machineOf(world, node)?.isDead === true
   if (repair !== undefined && command !== finishCommand(world)) {
+    if (repair === 'remove' && hasReturned(world, node)) return { command, mustWork: true }
+    // The hosts that a restore has given up can wait for its end.
+    if (isRestoring(world) && !inventoryNodes(world).includes(node)) return undefined
     // A repair needs quorum. A damaged member must go first, or the new one could copy its data.
     const isNext = repair === 'remove' || isDamaged(world, node) || !lost.some((other) => isDamaged(world, other))
     const mustWork = lost.includes(node) && isNext && world.etcd.leader !== undefined
@@ -74,10 +96,66 @@ function judge(world: World, command: string): Choice | undefined {
   }
   const [, added] = /^member add (\S+)$/.exec(command) ?? []
   if (/\b[A-Z]{3,}\b/.test(command) || (added && !inventoryNodes(world).includes(added))) return undefined
+  // With authentication, `status` always recommends TLS. That is no repair.
+  if (command === 'tls enable' && inventoryOf(world).includes("mode: 'off'") && finishCommand(world) !== command)
+    return undefined
+  if (command.startsWith('unplug')) return { command, mustWork: true }
+  // `status` cannot know that unreachable hosts are dead.
+  if (isMajorityLost(world)) return { command, mustWork: false }
+  // A defragmentation needs a voter to spare, so stopped members must start first.
+  if (command === 'space --reclaim')
+    return { command, mustWork: voters(world).every((each) => machineRunning(world, each)) }
   const named = /^(?:start|adopt --convert) --on (\S+)$/.exec(command)?.[1]?.split(',')
   if (named !== undefined) return { command, mustWork: named.every((each) => !lost.includes(each)) }
   // Repair comes first, and an operation can be cancelled only early.
   return { command, mustWork: lost.length === 0 && !givesUp(world, command) }
+}
+
+const restores = /^(recover|snapshot restore)\b/
+
+/** The user gives up only dead hosts, and only a cluster that cannot be repaired. The only snapshot is backup.db. */
+function judgeRestore(world: World, command: string): Choice | undefined {
+  if (givesUp(world, command)) return { command, mustWork: false }
+  const isDead = (node: string): boolean => machineOf(world, node)?.isDead === true
+  const gone = goneIn(command)
+  const isWanted = command.startsWith('recover') ? endsCluster(world, command) : command.includes('backup.db')
+  if (!isWanted || !gone.every(isDead) || /\b[A-Z]{3,}\b/.test(command)) return undefined
+  const [, source] = /--from (node\d)/.exec(command) ?? []
+  if (source !== undefined && revisionOn(machineOf(world, source)) < Math.max(...world.machines.map(revisionOn)))
+    return undefined
+  const isComplete = inventoryNodes(world).every((node) => !isDead(node) || gone.includes(node))
+  return { command, mustWork: isComplete && (source !== undefined || !needsDecision(world)) }
+}
+
+/** Whether the unfinished restore has lost data that it needs. It may then refuse, but must name a way to continue. */
+function needsDecision(world: World): boolean {
+  if (!isRestoring(world)) return false
+  const { clusterId, onHost } = localRecord(world)?.args ?? {}
+  const hasNewData = world.etcd.id !== clusterId && votersWithData(world).length > 0
+  if (onHost !== undefined) return !hasNewData && hasLostData(machineOf(world, onHost.host))
+  return hasNewData && world.machines.some((machine) => !machine.isDead && hasLostData(machine))
+}
+
+function revisionOn(machine: Machine | undefined): number {
+  return Math.max(0, ...(machine ? storesOn(machine) : []).map(({ revision }) => revision))
+}
+
+function hasLostData(machine: Machine | undefined): boolean {
+  return machine?.isDead === true || machine?.isWiped === true
+}
+
+function goneIn(command: string): string[] {
+  return /--gone (\S+)/.exec(command)?.[1]?.split(',') ?? []
+}
+
+function isRestoring(world: World): boolean {
+  return restores.test(finishCommand(world) ?? '')
+}
+
+/** Whether the host is back with its member of an earlier cluster. */
+function hasReturned(world: World, node: string): boolean {
+  const { data, isDead } = machineOf(world, node) ?? {}
+  return isDead === false && data !== undefined && data.clusterId !== world.etcd.id && !isRestoring(world)
 }
 
 /** Advice names a member without a node by its ID. */
@@ -113,7 +191,9 @@ function finishCommand(world: World): string | undefined {
   return localRecord(world)?.finish.replace('etcd-deploy ', '')
 }
 
-export function localRecord({ controller }: World): { finish: string; args: { to?: string } } | undefined {
+export function localRecord({
+  controller,
+}: World): { finish: string; args: { to?: string; clusterId?: string; onHost?: { host: string } } } | undefined {
   const [, file] = [...controller].find(([path]) => path.endsWith('.operation.json')) ?? []
   return file && (JSON.parse(file.text) as ReturnType<typeof localRecord>)
 }

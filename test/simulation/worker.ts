@@ -34,7 +34,7 @@ async function work(job: Job): Promise<Reply> {
     return { starts: 0, commands: 0, findings: [], seconds: 0 }
   }
   const { end, starts } = await startsOf(setting, job.scope)
-  const result = await new Exploration(setting, end).run(starts, job.scope.kind === 'wide' ? 3 : 1)
+  const result = await new Exploration(setting, end).run(starts, { sample: 0, usual: 1, wide: 3 }[job.scope.kind])
   const { user, system } = process.cpuUsage(began)
   return { ...result, seconds: (user + system) / 1e6 }
 }

@@ -7,12 +7,12 @@ import { machineAt, type Machine, type Member, type World } from './world.ts'
 // etcd's rules for quorum, membership and versions. They follow etcd's source, and share no code with src/.
 
 /** Returns the member that the machine's process runs, unless etcd has removed it. */
-export function memberOn({ etcd }: World, { process, data }: Machine): Member | undefined {
-  return process && etcd.members.find(({ id }) => id === data?.memberId)
+export function memberOn(world: World, machine: Machine): Member | undefined {
+  return machine.process && world.etcd.members.find(({ id }) => hasDataOf(world, machine, id))
 }
 
 export function machineRunning(world: World, { id }: Pick<Member, 'id'>): Machine | undefined {
-  return world.machines.find(({ process, data }) => process !== undefined && data?.memberId === id)
+  return world.machines.find((machine) => machine.process !== undefined && hasDataOf(world, machine, id))
 }
 
 export function voters({ etcd }: World): Member[] {
@@ -20,10 +20,15 @@ export function voters({ etcd }: World): Member[] {
 }
 
 export function votersWithData(world: World): Member[] {
-  return voters(world).filter(({ id }) => world.machines.some(({ data }) => data?.memberId === id))
+  return voters(world).filter(({ id }) => world.machines.some((machine) => hasDataOf(world, machine, id)))
 }
 
-export function quorumOf(count: number): number {
+/** Whether too few voters have their data for a quorum, so that only a new cluster helps. */
+export function isMajorityLost(world: World): boolean {
+  return votersWithData(world).length < quorumOf(voters(world).length)
+}
+
+function quorumOf(count: number): number {
   return Math.floor(count / 2) + 1
 }
 
@@ -109,6 +114,11 @@ export function mayJoin({ etcd }: World, release: string): boolean {
 
 export function minorOf(version = ''): number {
   return Number(version.split('.')[1])
+}
+
+/** Two attempts of a restore may give a member the same ID. */
+function hasDataOf({ etcd }: World, { data, isDead }: Machine, id: string): boolean {
+  return !isDead && data?.memberId === id && data.clusterId === etcd.id
 }
 
 /** The leader changes the version only while it reaches every member. */

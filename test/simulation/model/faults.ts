@@ -1,5 +1,5 @@
 import { remove } from './files.ts'
-import { settle, type Scene } from './service.ts'
+import { settle, startUnit, unwatched, type Scene } from './service.ts'
 import type { Machine } from './world.ts'
 
 /** What can happen to the host of a member. */
@@ -9,12 +9,35 @@ export const faults = {
   wipe(machine: Machine): void {
     stop(machine)
     remove(machine, ...[...machine.files.keys()].filter((path) => path.endsWith('/member')))
+    machine.isWiped ||= machine.data !== undefined
     machine.data = undefined
   },
   /** The host never answers again. */
   kill(machine: Machine): void {
     stop(machine)
-    Object.assign(machine, { isDead: true, files: new Map(), data: undefined, enabledUnits: [], redirects: [] })
+    Object.assign(machine, {
+      isDead: true,
+      files: new Map(),
+      data: undefined,
+      renamed: {},
+      enabledUnits: [],
+      redirects: [],
+    })
+  },
+  /** The host does not answer, but keeps its disk. */
+  unplug(machine: Machine): void {
+    stop(machine)
+    Object.assign(machine, { isDead: true, redirects: [] })
+  },
+  /** The host boots, also after `unplug`, and systemd starts the enabled units. */
+  boot(machine: Machine, scene: Scene): void {
+    stop(machine)
+    Object.assign(machine, { isDead: false, redirects: [] })
+    for (const unit of machine.enabledUnits) startUnit(scene, machine, unit)
+  },
+  /** The host loses the password of root, so that the controller must lend it. */
+  forget(machine: Machine): void {
+    remove(machine, '/etc/etcd-login')
   },
   /** The member keeps running with data that differs from that of the others. */
   damage({ data }: Machine): void {
@@ -25,8 +48,8 @@ export const faults = {
 export type Fault = keyof typeof faults
 
 export function strike(world: Scene['world'], fault: Fault, machine: Machine): void {
-  faults[fault](machine)
-  settle({ world, onHarm: () => {}, onSettled: () => {} })
+  faults[fault](machine, unwatched(world))
+  settle(unwatched(world))
 }
 
 function stop(machine: Machine): void {

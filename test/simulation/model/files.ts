@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path/posix'
 
 import type { FilePut } from '#host/host.ts'
@@ -33,6 +34,11 @@ export function installFiles(machine: Machine, files: readonly FilePut[]): void 
       content.kind === 'file' ? content.path : Buffer.from(content.bytes).toString('latin1'),
       rights,
     )
+}
+
+/** Reads a file that comes with a script. That must not be a binary, which exists only as a path. */
+export function contentOf({ content }: FilePut): Buffer {
+  return content.kind === 'file' ? readFileSync(content.path) : Buffer.from(content.bytes)
 }
 
 export function makeDirectory(machine: Machine, path: string, rights: Rights = { mode: 0o755, ...ofRoot }): void {

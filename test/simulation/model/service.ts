@@ -1,29 +1,38 @@
 import { dirname } from 'node:path/posix'
 
-import { idsOfNewCluster } from '#etcd/member-ids.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
 import { elect, hasLeader, machineRunning, mayJoin, memberOn, minorOf, peerAt } from './etcd.ts'
 import { makeDirectory, releaseOf, textOf, writeFile } from './files.ts'
-import type { Data, Machine, Member, Process, World } from './world.ts'
+import { enterNewCluster, foundingData } from './new-cluster.ts'
+import { replicate } from './replication.ts'
+import { bytesInUse, emptyStore } from './store.ts'
+import type { Data, Machine, Process, World } from './world.ts'
 
 /** The world in which a command runs, and its observer. */
 export interface Scene {
   world: World
+  /** The user has asked this command to end the present cluster. */
+  endsCluster?: boolean
   /** Reports an act that no command may commit. */
   onHarm(message: string): void
   /** Called after each start, stop and change of the member list. */
   onSettled(): void
 }
 
+/** The scene of an event between two commands. */
+export function unwatched(world: World): Scene {
+  return { world, onHarm: () => {}, onSettled: () => {} }
+}
+
 export function unitPath(service: string): string {
   return `/etc/systemd/system/${service}.service`
 }
 
-/** Like `systemctl --no-block start`. */
-export function startUnit(scene: Scene, machine: Machine, unit: string): void {
+/** Like `systemctl --no-block start`. `added`: the variables of a drop-in. */
+export function startUnit(scene: Scene, machine: Machine, unit: string, added?: Process['environment']): void {
   if (machine.process?.unit === unit) return
   if (isKnownWithoutData(scene.world, machine, unit)) scene.onHarm('starts a known member without its data')
-  const message = launch(scene, machine, unit)
+  const message = launch(scene, machine, unit, added)
   machine.crash = message === undefined ? undefined : { unit, message }
   settle(scene)
 }
@@ -39,16 +48,17 @@ export function settle(scene: Scene): void {
   const { world } = scene
   for (const machine of world.machines) {
     // A removed member exits without an error, so systemd does not restart it.
-    if (memberOn(world, machine) === undefined) machine.process = undefined
+    if (machine.data?.clusterId === world.etcd.id && memberOn(world, machine) === undefined) machine.process = undefined
     if (machine.crash && launch(scene, machine, machine.crash.unit) === undefined) machine.crash = undefined
   }
   elect(world)
   for (const machine of world.machines) if (hasLeader(world, machine)) publish(world, machine)
+  replicate(world)
   scene.onSettled()
 }
 
 /** Returns the error with which the unit or etcd exits, if it does. */
-function launch(scene: Scene, machine: Machine, unit: string): string | undefined {
+function launch(scene: Scene, machine: Machine, unit: string, added?: Process['environment']): string | undefined {
   const { environment, executable, readyMark } = readUnit(machine, unit)
   const release = releaseOf(machine, executable)
   if (release === undefined) return `Failed to locate executable ${executable}`
@@ -65,7 +75,7 @@ function launch(scene: Scene, machine: Machine, unit: string): string | undefine
     startedMs: scene.world.nowMs,
     executable,
     release,
-    environment,
+    environment: { ...environment, ...added },
     clientCas: textOf(machine, environment['ETCD_TRUSTED_CA_FILE']),
     peerCas: textOf(machine, environment['ETCD_PEER_TRUSTED_CA_FILE']),
     isReady: false,
@@ -75,6 +85,7 @@ function launch(scene: Scene, machine: Machine, unit: string): string | undefine
   if (minorOf(release) < minorOf(data.format))
     return `cluster cannot be downgraded (current version: ${release} is lower than determined cluster version: ${data.format})`
   if (machine.data === undefined) writeData(machine, environment['ETCD_DATA_DIR'] ?? '')
+  enterNewCluster(scene, data)
   Object.assign(machine, { process, data })
 }
 
@@ -82,18 +93,16 @@ function launch(scene: Scene, machine: Machine, unit: string): string | undefine
 function firstData(scene: Scene, machine: Machine, { environment, release }: Process): Data | string {
   const { world } = scene
   const { etcd } = world
-  const urls = (environment['ETCD_INITIAL_CLUSTER'] ?? '').split(',').map((entry) => entry.replace(/^.*?=/, ''))
-  const isNew = environment['ETCD_INITIAL_CLUSTER_STATE'] === 'new'
-  if (isNew && etcd.id === '') {
-    const { clusterId, members } = idsOfNewCluster(urls, environment['ETCD_INITIAL_CLUSTER_TOKEN'] ?? '')
-    const entry = (id: string, index: number): Member => {
-      return { id, name: '', peerUrl: urls[index] ?? '', clientUrls: [], isLearner: false }
-    }
-    Object.assign(etcd, { id: clusterId, members: members.map(entry), version: `3.${minorOf(release)}` })
+  const [cluster = '', token = '', own = ''] = ['CLUSTER', 'CLUSTER_TOKEN', 'ADVERTISE_PEER_URLS'].map(
+    (name) => environment[`ETCD_INITIAL_${name}`],
+  )
+  const urls = cluster.split(',').map((entry) => entry.replace(/^.*?=/, ''))
+  const member = etcd.members.find(({ peerUrl }) => peerUrl === own)
+  if (environment['ETCD_INITIAL_CLUSTER_STATE'] === 'new') {
+    const data = foundingData({ cluster, token, peerUrl: own }, { store: emptyStore, format: `3.${minorOf(release)}` })
+    const hasStarted = member?.id === data.memberId && member.clientUrls.length > 0
+    return hasStarted ? `member ${member.id} has already been bootstrapped` : data
   }
-  const member = etcd.members.find(({ peerUrl }) => peerUrl === environment['ETCD_INITIAL_ADVERTISE_PEER_URLS'])
-  const data = { memberId: member?.id ?? '', format: etcd.version, snapshotIndex: 0, hash: 1 }
-  if (isNew) return member?.name === '' ? data : `member ${member?.id} has already been bootstrapped`
   const peers = urls.flatMap((url) => peerAt(world, machine, url) ?? [])
   if (peers.length === 0) return 'cannot fetch cluster info from peer urls'
   if (urls.length !== etcd.members.length) return 'error validating peerURLs: member count is unequal'
@@ -105,7 +114,8 @@ function firstData(scene: Scene, machine: Machine, { environment, release }: Pro
   if (minorOf(release) < Math.min(minorOf(etcd.highestVersion), minorOf(leader))) return 'invalid downgrade'
   if (new Set(peers.map((peer) => peer.data?.hash)).size > 1)
     scene.onHarm('lets a member copy data that may be damaged')
-  return { ...data, hash: peers[0]?.data?.hash ?? 1 }
+  const empty = { store: emptyStore, fileBytes: bytesInUse(emptyStore), snapshotIndex: 0 }
+  return { ...empty, clusterId: etcd.id, memberId: member.id, format: etcd.version, hash: peers[0]?.data?.hash ?? 1 }
 }
 
 function publish(world: World, machine: Machine): void {
@@ -123,7 +133,10 @@ function publish(world: World, machine: Machine): void {
 
 function isKnownWithoutData({ etcd }: World, machine: Machine, unit: string): boolean {
   const url = readUnit(machine, unit).environment['ETCD_INITIAL_ADVERTISE_PEER_URLS']
-  return machine.data === undefined && etcd.members.some(({ name, peerUrl }) => peerUrl === url && name !== '')
+  return (
+    machine.data === undefined &&
+    etcd.members.some(({ clientUrls, peerUrl }) => peerUrl === url && clientUrls.length > 0)
+  )
 }
 
 function readUnit(machine: Machine, unit: string) {
@@ -140,10 +153,11 @@ function listenAddresses(environment: Record<string, string>): string[] {
   return urls.match(/\b10(\.\d+){3}/g) ?? []
 }
 
-function writeData(machine: Machine, directory: string): void {
+export function writeData(machine: Machine, directory: string): void {
   const { owner = 'root', group = 'root' } = machine.files.get(directory) ?? {}
   const database = `${directory}/member/snap/db`
   for (const path of [`${directory}/member`, dirname(database), `${directory}/member/wal`])
     makeDirectory(machine, path, { mode: 0o700, owner, group })
+  machine.isWiped = false
   writeFile(machine, database, 'keys', { mode: 0o600, owner, group })
 }

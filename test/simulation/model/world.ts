@@ -1,3 +1,5 @@
+import { emptyStore, type Store } from './store.ts'
+
 /** Everything that a command can read or change. A copy of it is one state of the simulation. */
 export interface World {
   /** The clock of the controller and of all hosts. */
@@ -14,6 +16,8 @@ export interface Machine {
   node: string | undefined
   addresses: string[]
   isDead: boolean
+  /** A fault has deleted its data, and it has got no new data since. */
+  isWiped: boolean
   hasAccounts: boolean
   files: Map<string, HostFile>
   enabledUnits: string[]
@@ -21,6 +25,8 @@ export interface Machine {
   /** The unit that systemd keeps restarting, and its last line in the journal. */
   crash: { unit: string; message: string } | undefined
   data: Data | undefined
+  /** The data in `member.DATE`, by the path of its database. */
+  renamed: Readonly<Record<string, Pick<Data, 'clusterId' | 'memberId' | 'format' | 'store'>>>
   /** The rules of `change-ip`, each as `OLD PORT NEW PORT`. */
   redirects: string[]
 }
@@ -50,6 +56,7 @@ export interface Process {
 }
 
 export interface Data {
+  clusterId: string
   memberId: string
   /** The minor version whose format it has. */
   format: string
@@ -57,9 +64,15 @@ export interface Data {
   snapshotIndex: number
   /** Equal on all members whose data is intact. */
   hash: number
+  /** The cluster's store when this member last had a leader. */
+  store: Store
+  /** The size of the database with its free pages. */
+  fileBytes: number
+  /** The members of a new cluster, until the first start with this data. */
+  founders?: readonly Pick<Member, 'id' | 'name' | 'peerUrl'>[] | undefined
 }
 
-/** What raft has agreed on. The model has one copy of it, so no member is ever behind. */
+/** What raft has agreed on in the newest cluster. A member that has a leader is never behind. */
 export interface Etcd {
   /** Empty before the bootstrap. */
   id: string
@@ -72,11 +85,16 @@ export interface Etcd {
   /** The highest one that it ever had. */
   highestVersion: string
   downgradeTo: string | undefined
+  store: Store
+  /** The store with which the first member has started. */
+  firstStore: Store
+  /** How many clusters were formed, including this one. */
+  generation: number
 }
 
 export interface Member {
   id: string
-  /** Empty until its first start. */
+  /** Empty until the first start of a member that was added. */
   name: string
   peerUrl: string
   clientUrls: string[]
@@ -107,9 +125,24 @@ export function newWorld(nodes: number): World {
   return {
     nowMs: Date.UTC(2027, 0, 1),
     machines: [...own, ...spareAddresses.map((address) => newMachine(undefined, address))],
-    etcd: { id: '', members: [], added: 0, leader: undefined, version: '', highestVersion: '', downgradeTo: undefined },
+    etcd: noCluster(),
     controller: new Map(),
     user: { pausesRead: [], pausesPassed: 0, removedNodes: [], hasGivenUp: false },
+  }
+}
+
+export function noCluster(): Etcd {
+  return {
+    id: '',
+    members: [],
+    added: 0,
+    leader: undefined,
+    version: '',
+    highestVersion: '',
+    downgradeTo: undefined,
+    store: emptyStore,
+    firstStore: emptyStore,
+    generation: 0,
   }
 }
 
@@ -123,7 +156,7 @@ export function copyOf({ nowMs, machines, etcd, controller, user }: World): Worl
       process: machine.process && { ...machine.process },
       data: machine.data && { ...machine.data },
     })),
-    etcd: structuredClone(etcd),
+    etcd: { ...etcd, members: etcd.members.map((member) => ({ ...member })) },
     controller,
     user: structuredClone(user),
   }
@@ -142,6 +175,11 @@ export function machineAt({ machines }: World, address: string): Machine | undef
   return machines.find(({ addresses, isDead }) => !isDead && addresses.includes(address))
 }
 
+/** Returns the contents of all databases that can be read on this machine, also of the renamed ones. */
+export function storesOn({ isDead, data, renamed }: Machine): Store[] {
+  return isDead ? [] : [data, ...Object.values(renamed)].flatMap((each) => each?.store ?? [])
+}
+
 export function inventoryNodes(world: World): string[] {
   return inventoryOf(world).match(/\bnode\d(?=: \{)/g) ?? []
 }
@@ -155,12 +193,14 @@ function newMachine(node: string | undefined, address: string): Machine {
     node,
     addresses: [address],
     isDead: false,
+    isWiped: false,
     hasAccounts: false,
     files: new Map(),
     enabledUnits: [],
     process: undefined,
     crash: undefined,
     data: undefined,
+    renamed: {},
     redirects: [],
   }
 }

@@ -89,7 +89,7 @@ function findEtcd({ world, machine, args: [also = ''] }: Call): string {
     `FragmentPath ${unitPath(unit)}`,
     `task ${pid} 1 etcd etcd`,
     `data ${environment['ETCD_DATA_DIR']}`,
-    `log ${logStart(world, machine)}`,
+    `log ${logStart(machine)}`,
     `etcdctl ${dirname(executable)}/etcdctl`,
     ...paths.map((path) =>
       path.endsWith('.key') ? `key ${path}` : `certificate ${path} ${btoa(textOf(machine, path))}`,

@@ -1,9 +1,13 @@
 import { adopting } from './adoption.ts'
 import { askingEtcd } from './ask-etcd.ts'
+import { authenticating } from './auth.ts'
 import { linesOf, type Model, type Models } from './call.ts'
+import { readingDatabases } from './databases.ts'
 import { changingFiles } from './host-files.ts'
 import { changingMembers } from './membership.ts'
 import { readHost } from './read-host.ts'
+import { restoring } from './restore.ts'
+import { reclaiming } from './space.ts'
 import { startingAndStopping } from './start-and-stop.ts'
 import { upgrading } from './upgrade.ts'
 
@@ -15,10 +19,12 @@ import { upgrading } from './upgrade.ts'
  */
 const constantOutputs: Record<string, string> = {
   'features/adoption/own/read-units.sh': '',
+  'features/space/busy.sh': '',
   'features/upgrade/find-v2-keys.sh': '',
   'observe/clients/read-clients.sh': 'sockets\n',
   'observe/network/read-rejections.sh': '',
   'observe/probe/peers.sh': '',
+  'session/kv/read-access.sh': 'url http://127.0.0.1:2379\n',
   'session/read-lock-holder.sh': '',
   "grep -h ' 0A ' /proc/net/tcp /proc/net/tcp6 2>/dev/null || :": '',
   'grep -lsx etcd /proc/[0-9]*/comm | wc -l': '1\n',
@@ -30,8 +36,12 @@ const models: Models = {
   'features/status/read-journal.sh': ({ machine }) => linesOf([machine.crash?.message]),
   ...adopting,
   ...askingEtcd,
+  ...authenticating,
   ...changingFiles,
   ...changingMembers,
+  ...readingDatabases,
+  ...reclaiming,
+  ...restoring,
   ...startingAndStopping,
   ...upgrading,
 }

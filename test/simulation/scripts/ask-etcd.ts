@@ -1,13 +1,17 @@
 import { canDial, hasLeader, memberOn, minorOf, serves } from '../model/etcd.ts'
+import { bytesInUse, emptyStore } from '../model/store.ts'
 import { machineAt, type Machine, type World } from '../model/world.ts'
 import { linesOf, noAnswer, takeAccess, type Call, type Models } from './call.ts'
+import { noUser } from './log-in.ts'
 
 /** The scripts that read etcd through etcdctl. */
 export const askingEtcd: Models = {
   'observe/probe/etcd.sh': readEtcd,
   'observe/ask-cluster.sh': (call) => {
     const { world, machine, args } = call
-    const hasQuorum = takeAccess(call).connects() && serves(world, machine)
+    const { connects, logIn } = takeAccess(call)
+    const isAnswered = connects() && serves(world, machine) && logIn().error === undefined
+    const alarms = world.etcd.store.alarms.map((id) => `{"memberID":${decimal(id)},"alarm":1}`)
     const ofOthers = args.flatMap((url, index) => {
       const other = machineAt(world, new URL(url).hostname)
       const listens =
@@ -16,17 +20,18 @@ export const askingEtcd: Models = {
       const health = serves(world, other) ? 'healthy' : 'unhealthy'
       return [`health-${index} ${url} is ${health}: `, `status-${index} ${statusJson(world, other)}`]
     })
-    return linesOf([`alarms ${hasQuorum ? '{}' : noAnswer}`, ...ofOthers])
+    return linesOf([`alarms ${isAnswered ? `{"alarms":[${alarms.join()}]}` : noAnswer}`, ...ofOthers])
   },
   'observe/integrity/hashkv.sh': (call) => {
     const { world, machine } = call
-    if (!takeAccess(call).connects()) return noAnswer
-    const answer = `[{"Endpoint":"","HashKV":{${header(world, machine)},"hash":${machine.data?.hash},"compact_revision":-1}}]`
+    const { connects, logIn } = takeAccess(call)
+    if (!connects() || logIn().error !== undefined) return noAnswer
+    const answer = `[{"Endpoint":"","HashKV":{${header(machine)},"hash":${machine.data?.hash},"compact_revision":-1}}]`
     return linesOf([serves(world, machine) && 'caught up', answer])
   },
 }
 
-/** The model has no writes, so the raft index never grows. */
+/** The model has no log, so the raft index never grows. */
 export const raftIndex = 9
 
 export function membersJson(world: World, machine: Machine): string {
@@ -34,45 +39,56 @@ export function membersJson(world: World, machine: Machine): string {
     const rest = JSON.stringify({ name, peerURLs: [peerUrl], clientURLs: clientUrls, isLearner })
     return `{"ID":${decimal(id)},${rest.slice(1)}`
   })
-  return `{${header(world, machine)},"members":[${members.join(',')}]}`
+  return `{${header(machine)},"members":[${members.join(',')}]}`
 }
 
 export function statusJson(world: World, machine: Machine): string {
   const { leader, downgradeTo } = world.etcd
   const version = machine.process?.release
+  const { store = emptyStore, fileBytes } = machine.data ?? {}
+  const isLed = hasLeader(world, machine)
+  const alarms = store.alarms.map((id) => `memberID:${decimal(id)} alarm:NOSPACE `)
   const rest = JSON.stringify({
     version,
+    errors: isLed ? alarms : ['etcdserver: no leader', ...alarms],
     isLearner: memberOn(world, machine)?.isLearner,
     raftTerm: 2,
     raftIndex,
     raftAppliedIndex: raftIndex,
-    dbSize: 20_480,
-    dbSizeInUse: 16_384,
+    dbSize: fileBytes,
+    dbSizeInUse: bytesInUse(store),
     ...(minorOf(version) >= 6 && {
       storageVersion: `${machine.data?.format}.0`,
       downgradeInfo: downgradeTo === undefined ? {} : { enabled: true, targetVersion: `${downgradeTo}.0` },
     }),
   })
-  const leads = hasLeader(world, machine) ? `"leader":${decimal(leader)}` : '"errors":["etcdserver: no leader"]'
-  return `[{"Endpoint":"","Status":{${header(world, machine)},${leads},${rest.slice(1)}}]`
+  const leads = isLed ? `"leader":${decimal(leader)},` : ''
+  return `[{"Endpoint":"","Status":{${header(machine)},${leads}${rest.slice(1)}}]`
 }
 
 function readEtcd(call: Call): string {
   const { world, machine } = call
-  const { service, connects } = takeAccess(call)
+  const { service, connects, logIn } = takeAccess(call)
   const isAsked = connects()
-  if (!isAsked && machine.process?.unit !== service && machine.crash === undefined) return ''
+  if (!isAsked && machine.process?.unit !== service && machine.crash === undefined)
+    return linesOf([machine.data && `stored ${machine.data.fileBytes}`])
   const hasQuorum = isAsked && serves(world, machine)
-  const answer = (name: string, isAnswered: boolean, text: () => string = () => ''): string[] => [
-    `${name} ${isAnswered ? text() : noAnswer}`,
-    `${name} exit ${isAnswered ? 0 : 1}`,
-  ]
+  // As in the newer releases, the status and the member list need a login too.
+  const { wantsUser, error, report } = logIn()
+  const refusal = error === undefined ? [] : [...new Set([noUser, error])]
+  const answer = (name: string, isAnswered: boolean, text = (): string => '', errors = refusal): string[] => {
+    const failure = isAnswered ? errors : [noAnswer]
+    return (failure.length > 0 ? [...failure, 'exit 1'] : [text(), 'exit 0']).map((line) => `${name} ${line}`)
+  }
+  const serializable = answer('serializable', isAsked, undefined, wantsUser ? [noUser] : [])
   const peers = world.machines.filter((other) => other !== machine && canDial(world, machine, other))
   return linesOf([
     ...answer('health', hasQuorum),
-    ...(hasQuorum ? [] : [...answer('serializable', isAsked), `serializable took ${isAsked ? 20 : 2000}`]),
+    hasQuorum && report,
+    ...(hasQuorum && error === undefined ? [] : [...serializable, `serializable took ${isAsked ? 20 : 2000}`]),
     ...answer('members', hasQuorum, () => membersJson(world, machine)),
     ...answer('status', isAsked, () => statusJson(world, machine)),
+    isAsked && error !== undefined && !hasLeader(world, machine) && 'watch watch was canceled (etcdserver: no leader)',
     ...peers.map((other) => {
       const { hostname, port } = new URL(memberOn(world, other)?.peerUrl ?? '')
       return `connected ${socket(machine.addresses[0], 40_000)} ${socket(hostname, Number(port))} 01`
@@ -80,8 +96,8 @@ function readEtcd(call: Call): string {
   ])
 }
 
-function header({ etcd }: World, { data }: Machine): string {
-  return `"header":{"cluster_id":${decimal(etcd.id)},"member_id":${decimal(data?.memberId)},"revision":1}`
+export function header({ data }: Machine): string {
+  return `"header":{"cluster_id":${decimal(data?.clusterId)},"member_id":${decimal(data?.memberId)},"revision":${data?.store.revision}}`
 }
 
 function decimal(id = '0'): bigint {

@@ -1,6 +1,6 @@
 import { basename, dirname } from 'node:path/posix'
 
-import { installFiles, makeDirectory, remove, textOf, writeFile } from '../model/files.ts'
+import { entriesOf, installFiles, makeDirectory, remove, textOf, writeFile } from '../model/files.ts'
 import { settle } from '../model/service.ts'
 import type { Machine } from '../model/world.ts'
 import { linesOf, ScriptFailure, takeAccess, type Call, type Models } from './call.ts'
@@ -12,10 +12,12 @@ export const changingFiles: Models = {
   '(umask 022; mkdir -p "$(dirname "$1")"); install_files': install,
   'steps/install-wrappers.sh': install,
   'rm -f -- "$1"': removeAll,
+  'rm -rf -- "$1"': removeAll,
   'rm -f -- "$@"': removeAll,
   'steps/discard-rollback-files.sh': removeAll,
   'cat -- "$1" 2>/dev/null || :': ({ machine, args }) => textOf(machine, args[0]),
   'session/operation/remove-record.sh': removeAll,
+  'ls -- "$1" || :': ({ machine, args: [path = ''] }) => linesOf(entriesOf(machine, path)),
   'engine/remove-own-record.sh': ({ machine, args: [path = '', mark = ''] }) => {
     if (textOf(machine, path).includes(mark)) remove(machine, path)
   },
@@ -38,7 +40,8 @@ export const changingFiles: Models = {
     const { machine } = call
     const before = new Map(machine.files)
     installFiles(machine, call.files)
-    if (takeAccess(call).connects()) return settle(call)
+    const access = takeAccess(call)
+    if (access.connects() && access.logIn().error === undefined) return settle(call)
     machine.files = before
     throw new ScriptFailure('x509: certificate signed by unknown authority', '#@ rejected-by etcdctl\n')
   },

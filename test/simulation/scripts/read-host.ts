@@ -1,7 +1,7 @@
 import { encode } from '#etcd/kv/protobuf.ts'
 import { entriesOf, releaseOf, textOf } from '../model/files.ts'
 import { unitPath } from '../model/service.ts'
-import type { Machine, World } from '../model/world.ts'
+import type { Machine } from '../model/world.ts'
 import { linesOf, type Call } from './call.ts'
 
 /** The output of observe/probe/read-host.sh. */
@@ -30,7 +30,7 @@ export function readHost({ world, machine, args }: Call): string {
       environment: Object.entries(process.environment).map(([name, value]) => `${name}=${value}`),
     }),
     ...(process && !isOurs && { others: [`.${process.pid} ${process.unit}.service`, `folder ${data}/member`] }),
-    log: [machine.data === undefined ? 'none' : isOurs && process.isReady ? '' : logStart(world, machine)],
+    log: [machine.data === undefined ? 'none' : isOurs && process.isReady ? '' : logStart(machine)],
     stat: existing(`${hashed} ${known}`).map((path) => {
       const { type, mode = 0, owner, group, text: content = '' } = files.get(path) ?? {}
       return [path, type, mode.toString(8), owner, group, content.length, 1].join('|')
@@ -71,8 +71,8 @@ export function unitLines({ files, process, crash, enabledUnits }: Machine, serv
 }
 
 /** The record of a write-ahead log that has the IDs of its member and cluster, in base64. */
-export function logStart({ etcd }: World, { data }: Machine): string {
-  const ids = [data?.memberId, etcd.id].map((id, index) => [index + 1, BigInt(`0x${id}`)] as const)
+export function logStart({ data }: Machine): string {
+  const ids = [data?.memberId, data?.clusterId].map((id, index) => [index + 1, BigInt(`0x${id}`)] as const)
   const record = encode([
     [1, 1],
     [3, ids],

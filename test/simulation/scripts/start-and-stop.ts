@@ -82,7 +82,7 @@ export function report({ call: { machine }, service }: MemberCall): string {
   return linesOf(['#@ report', ...unitLines(machine, service), '#@ journal', machine.crash?.message, '#@ end'])
 }
 
-function start(member: MemberCall): Promise<void> {
+export function start(member: MemberCall): Promise<void> {
   startUnit(member.call, member.call.machine, member.service)
   return awaitOrRollBack(member)
 }
@@ -92,9 +92,15 @@ function restart({ call, service }: MemberCall): void {
   startUnit(call, call.machine, service)
 }
 
-function isHealthy({ call: { world, machine }, connects, mayBeLearner, peers }: MemberCall): boolean {
+function isHealthy({ call: { world, machine }, connects, logIn, mayBeLearner, peers }: MemberCall): boolean {
   const dials = (node: string): boolean =>
     world.machines.some((other) => memberOn(world, other)?.name === node && canDial(world, machine, other))
+  // `can_read` tries no login, but a member that asks for one has locked out a host without the program.
+  const { wantsUser, hasProgram } = logIn()
+  // check-http.sh repeats the read over http, where no certificate is a login.
+  const urls = machine.process?.environment['ETCD_LISTEN_CLIENT_URLS']?.split(',') ?? []
+  const sharesPort = urls.some((url) => url.startsWith('http:') && urls.includes(url.replace('http:', 'https:')))
+  if (!hasProgram && (wantsUser || (sharesPort && world.etcd.store.auth.isOn))) return false
   return connects() && (mayBeLearner ? hasLeader : serves)(world, machine) && peers.every(dials)
 }
 
@@ -133,8 +139,14 @@ function backedUp(machine: Machine, previous: string): string[] {
 }
 
 /** rename-data.sh */
-export function renameData({ world, machine, onHarm }: Call, directory: string): void {
-  if (world.etcd.members.some(({ id }) => id === machine.data?.memberId)) onHarm('renames the data of a member')
-  move(machine, `${directory}/member`, `${directory}/member.${new Date().toISOString().replaceAll(/:|\.\d+/g, '')}`)
+export function renameData({ world, machine, endsCluster, onHarm }: Call, directory: string): void {
+  if (machine.data === undefined) return
+  const { clusterId, memberId, format, store } = machine.data
+  if (machine.process !== undefined) onHarm('renames the data of a running member')
+  if (!endsCluster && clusterId === world.etcd.id && world.etcd.members.some(({ id }) => id === memberId))
+    onHarm('renames the data of a member')
+  const folder = `${directory}/member.${new Date().toISOString().replaceAll(/:|\.\d+/g, '')}`
+  move(machine, `${directory}/member`, folder)
+  machine.renamed = { ...machine.renamed, [`${folder}/snap/db`]: { clusterId, memberId, format, store } }
   machine.data = undefined
 }

@@ -1,0 +1,16 @@
+import { quotaOn } from './replication.ts'
+import { largeBytes, withKey, type Store } from './store.ts'
+import type { World } from './world.ts'
+
+/** What clients do, or the user with etcdctl. Each function returns the cluster's new store. */
+export const clientActs: Record<string, (world: World, argument: string) => Store> = {
+  put: ({ etcd }, key) => withKey(etcd.store, key),
+  'put-large': ({ etcd }, key) => ({ ...withKey(etcd.store, key), liveBytes: largeBytes }),
+  disarm: ({ etcd }) => ({ ...etcd.store, alarms: [] }),
+  /** Clients fill the quota. The present values take this percentage of it, and old ones the rest. */
+  fill: ({ etcd, machines }, percent) => {
+    const quota = Math.min(...machines.map(quotaOn))
+    const liveBytes = Math.floor((quota * Number.parseInt(percent)) / 100)
+    return { ...withKey(etcd.store, 'filling'), liveBytes, historyBytes: quota - liveBytes }
+  },
+}

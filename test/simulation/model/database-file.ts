@@ -1,0 +1,74 @@
+import { authPatch, readAuthStore } from '#etcd/snapshot/auth-store.ts'
+import { readMeta } from '#etcd/snapshot/bbolt-meta.ts'
+import { Database } from '#etcd/snapshot/bbolt.ts'
+import { bucketsOf, keyOf, mainRevision } from '#etcd/snapshot/snapshot-contents.ts'
+import { databaseFile, keyValue, revisionKey, type WrittenBucket } from '../../unit/etcd/bbolt-file.ts'
+import { largeBytes, type Store } from './store.ts'
+import type { Data } from './world.ts'
+
+// Commands read and patch databases themselves, so a store leaves a host as a real file of bbolt.
+
+const files = new Map<string, Buffer>()
+
+export function fileOf({ store, format }: Pick<Data, 'store' | 'format'>): Buffer {
+  const key = JSON.stringify([store, format])
+  const file = files.get(key) ?? write(store, format)
+  files.set(key, file)
+  return file
+}
+
+/** Reads a database or a snapshot. */
+export function storeIn(file: Buffer): Store {
+  const database = new Database(readerOf(file), readMeta(readerOf(file), file.length))
+  const [keys, alarms]: [string[], string[]] = [[], []]
+  let [revision, liveBytes] = [1, 0]
+  for (const { name, bucket } of bucketsOf(database))
+    database.each(bucket, ({ key, sizeBytes, value }) => {
+      if (name === 'alarm') alarms.push(key.toString())
+      if (name === 'values') liveBytes = sizeBytes
+      if (name !== 'key') return
+      revision = mainRevision(key)
+      if (sizeBytes > 0) value((record) => keys.push(keyOf(record).toString()))
+    })
+  const auth = readAuthStore(readerOf(file), file.length)
+  const [users, roles] = [Object.fromEntries(auth.users), [...auth.roles.keys()]]
+  return { keys, revision, liveBytes, historyBytes: 0, alarms, auth: { ...auth, users, roles } }
+}
+
+/** patch-database.sh */
+export function patched(file: Buffer, patch: { head: Uint8Array; tail: Uint8Array; tailAt: number }): Buffer {
+  const result = Buffer.concat([Buffer.concat([file], patch.tailAt), patch.tail])
+  result.set(patch.head)
+  return result
+}
+
+function write({ keys, revision, liveBytes, alarms, auth }: Store, format: string): Buffer {
+  const nothing = Buffer.alloc(0)
+  const writes: WrittenBucket['items'] = keys.map((key, index) => [revisionKey(index + 2), keyValue(key)])
+  const buckets: Record<string, WrittenBucket['items']> = {
+    alarm: alarms.toSorted().map((id) => [Buffer.from(id), nothing]),
+    auth: [],
+    authRoles: [],
+    authUsers: [],
+    cluster: [[Buffer.from('clusterVersion'), Buffer.from(`${format}.0`)]],
+    // A restore raises the revision with an empty record.
+    key: revision > keys.length + 1 ? [...writes, [revisionKey(revision), nothing]] : writes,
+    lease: [],
+    meta: [],
+    // etcd has no such bucket. It gives the file its size.
+    values: [[Buffer.from('all'), Buffer.alloc(Math.min(liveBytes, largeBytes))]],
+  }
+  const file = databaseFile({
+    buckets: Object.entries(buckets).map(([name, items]) => ({
+      name,
+      items,
+      as: name === 'values' ? 'leaf' : 'inline',
+    })),
+  })
+  const [users, roles] = [new Map(Object.entries(auth.users)), new Map(auth.roles.map((role) => [role, []]))]
+  return patched(file, authPatch(readerOf(file), file.length, { ...auth, users, roles }))
+}
+
+function readerOf(file: Buffer): (position: number, length: number) => Buffer {
+  return (position, length) => file.subarray(position, position + length)
+}

@@ -1,0 +1,56 @@
+import { crc32, gzipSync } from 'node:zlib'
+
+import { fileOf, storeIn } from '../model/database-file.ts'
+import { textOf } from '../model/files.ts'
+import type { Machine } from '../model/world.ts'
+import { ScriptFailure, type Call, type Models } from './call.ts'
+
+/** The scripts that read the file of a database. */
+export const readingDatabases: Models = {
+  'features/recovery/on-hosts/find-file.sh': ({ machine, args: [known = '', inode = ''] }) => {
+    const path = [known, ...(inode === '' ? [] : Object.keys(machine.renamed))].find(
+      (each) => machine.files.has(each) && (inode === '' || inode === inodeOf(machine, each)),
+    )
+    return path && `${inodeOf(machine, path)} ${bytesAt(machine, path).length} ${path}\n`
+  },
+  'features/recovery/on-hosts/examine-database.sh': (call) => {
+    const file = unusedDatabase(call)
+    return `${JSON.stringify({ hash: crc32(file), revision: storeIn(file).revision })}\n`
+  },
+  'features/recovery/restore/read-database-start.sh': ({ machine, args: [path, length] }) => {
+    const file = bytesAt(machine, path)
+    return `${file.length}\n${file.toString('base64', 0, Number(length))}`
+  },
+  'features/recovery/restore/read-unused-database.sh': (call) =>
+    call.machine.files.has(call.args[0] ?? '') ? unusedDatabase(call).toString('latin1') : '',
+  'dd if="$1" skip="$2" count="$3" iflag=skip_bytes,count_bytes bs=64K status=none': (call) =>
+    pieceOf(call).toString('latin1'),
+  'transfer/send-piece.sh': (call) => (call.args[3] ? gzipSync(pieceOf(call)) : pieceOf(call)).toString('latin1'),
+}
+
+/** Returns the content of a database, or of any other file. */
+export function bytesAt(machine: Machine, path = ''): Buffer {
+  if (!machine.files.has(path)) throw new ScriptFailure(`${path}: No such file or directory`)
+  const data = dataAt(machine, path)
+  return data === undefined ? Buffer.from(textOf(machine, path), 'latin1') : fileOf(data)
+}
+
+/** Takes etcd's lock on the database in the first argument. */
+function unusedDatabase({ machine, args: [path = ''] }: Call): Buffer {
+  if (machine.process && dataAt(machine, path) === machine.data) throw new ScriptFailure(`a process still uses ${path}`)
+  return bytesAt(machine, path)
+}
+
+function dataAt({ data, renamed }: Machine, path: string): Machine['renamed'][string] | undefined {
+  return path.endsWith('/member/snap/db') ? data : renamed[path]
+}
+
+/** Like an inode, these IDs stay with a database that is renamed. */
+function inodeOf(machine: Machine, path: string): string {
+  const { memberId = '1', clusterId = '0' } = dataAt(machine, path) ?? {}
+  return String(BigInt(`0x${memberId}`) + (BigInt(`0x${clusterId}`) >> 1n))
+}
+
+function pieceOf({ machine, args: [path, offset, length] }: Call): Buffer {
+  return bytesAt(machine, path).subarray(Number(offset), Number(offset) + Number(length))
+}

@@ -1,0 +1,76 @@
+import { sealed } from '../../unit/etcd/bbolt-file.ts'
+import { patched, storeIn } from '../model/database-file.ts'
+import { minorOf } from '../model/etcd.ts'
+import { contentOf, releaseOf, textOf } from '../model/files.ts'
+import { foundingData } from '../model/new-cluster.ts'
+import { startUnit, writeData } from '../model/service.ts'
+import { statusJson } from './ask-etcd.ts'
+import { linesOf, noAnswer, ScriptFailure, takeAccess, type Call, type Models } from './call.ts'
+import { bytesAt } from './databases.ts'
+import { unitLines } from './read-host.ts'
+import { renameData } from './start-and-stop.ts'
+
+/** The scripts of `recover` and `snapshot restore`. */
+export const restoring: Models = {
+  'features/recovery/recover/ask-status.sh': (call) => {
+    const access = takeAccess(call)
+    if (!access.connects() || access.logIn().error !== undefined) throw new ScriptFailure(noAnswer)
+    return statusJson(call.world, call.machine)
+  },
+  'features/recovery/recover/count-keys.sh': (call) => {
+    const access = takeAccess(call)
+    return linesOf([access.connects() && !access.logIn().wantsUser && String(call.machine.data?.store.keys.length)])
+  },
+  'features/recovery/recover/apply-log.sh': (call) => {
+    const { machine, args } = call
+    startUnit(call, machine, args[3] ?? '')
+    if (machine.process === undefined) throw new ScriptFailure(machine.crash?.message ?? '', '', 7)
+  },
+  'session/stages/machine-if-missing.sh': ({ machine, args: [, etcdctl = '', release] }) =>
+    linesOf([releaseOf(machine, etcdctl) !== release && 'x86_64']),
+  'features/backups/stored/run-test.sh': (call) => {
+    const file = fileAt(call, call.args[1])
+    if (!hasChecksum(file)) throw new ScriptFailure('test failed: its checksum is wrong', '', 65)
+    return `tested snapshot.db: ${storeIn(file).keys.length} keys\n`
+  },
+  'features/recovery/restore/restore-data.sh': restoreData,
+  'systemctl start --no-block "$1.service"': (call) => startUnit(call, call.machine, call.args[0] ?? ''),
+  'session/read-unit-state.sh': ({ machine, args: [unit = '', path] }) =>
+    linesOf([
+      ...unitLines(machine, unit.replace('.service', '')),
+      /^# Managed by etcd-deploy.*/m.exec(textOf(machine, path))?.[0],
+    ]),
+}
+
+function restoreData(call: Call): void {
+  const { machine, args } = call
+  const [directory = '', , , etcdutl = '', , , unproven, raise] = args.splice(0, 8)
+  const [, cluster = '', token = '', peerUrl = '', source, ...sizes] = args
+  const folder = `${directory}/member.restoring`
+  renameData(call, directory)
+  const given = fileAt(call, source || `${folder}/db`)
+  const file = sizes.length === 0 ? given : withPatch(call, given, [`${folder}/users`, ...sizes])
+  const release = releaseOf(machine, etcdutl)
+  if (release === undefined) throw new ScriptFailure(`${etcdutl}: not found`)
+  if (unproven === '' && !hasChecksum(file)) throw new ScriptFailure('Error: snapshot missing hash')
+  const saved = storeIn(file)
+  const store = { ...saved, revision: saved.revision + Number(raise) }
+  machine.data = foundingData({ cluster, token, peerUrl }, { store, format: `3.${minorOf(release)}` })
+  writeData(machine, directory)
+}
+
+/** Returns a file that comes with the script, or one of the host. */
+function fileAt({ machine, files }: Call, path: string | undefined): Buffer {
+  const sent = files.find((file) => file.path === path)
+  return sent === undefined ? bytesAt(machine, path) : contentOf(sent)
+}
+
+function withPatch(call: Call, file: Buffer, [path, headBytes, tailAt]: readonly string[]): Buffer {
+  const patch = fileAt(call, path)
+  const [head, tail] = [patch.subarray(0, Number(headBytes)), patch.subarray(Number(headBytes))]
+  return patched(file, { head, tail, tailAt: Number(tailAt) })
+}
+
+function hasChecksum(file: Buffer): boolean {
+  return sealed(file.subarray(0, -32)).equals(file)
+}
