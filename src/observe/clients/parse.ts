@@ -83,6 +83,7 @@ function parseAnswer({ text, ...answer }: ClientAnswer) {
     ...answer,
     clockMs: 1000 * Number(after('clock')[0]),
     log: after('log'),
+    interfaceAddresses: new Set(after('own')),
     notes: parseNotes(after('notes').join('')),
     hasSockets: lines.includes('sockets'),
     sockets,
@@ -134,7 +135,7 @@ function rejectionsAt(host: Host, hosts: readonly Host[]): LoggedRejection[] {
     const ageMs = host.clockMs - timeIn(line)
     // After the clock was set back, old lines seem to be from the future.
     if (rejection === undefined || Number.isNaN(ageMs) || ageMs < -2000) return []
-    const origin = originOf(rejection.address, host, hosts)
+    const origin = host.interfaceAddresses.has(rejection.address) ? host : originOf(rejection.address, host, hosts)
     const from = origin && { address: origin.address, fromHost: origin.node.name }
     return { ...rejection, ...from, member: host.node.name, atMs: host.atMs - ageMs }
   })

@@ -10,6 +10,8 @@ fi
 rejected=$(read_log "$@" 2>/dev/null | grep -aF 'rejected connection' | grep -aE 'tls: |x509: |certificate' | head -n 1000 | cut -c1-1500)
 echo "clock $(date +%s.%N)"
 [ -z "$rejected" ] || printf '%s\n' "$rejected" | sed 's/^/log /'
+# The member's gateway connects from each address on which the member listens, or has listened.
+[ -z "$rejected" ] || ip -o address 2>/dev/null | sed -n 's|.* inet6\{0,1\} \([^ /]*\).*|own \1|p' | head -n 1000
 has_lost() { [ -f "$1" ] && grep -q '"address"' "$1" && [ $(($(date +%s) - $(stat -c %Y "$1"))) -lt 86400 ]; }
 [ "$6" = always ] || [ -n "$rejected" ] || has_lost "$4" || exit 0
 [ ! -f "$4" ] || sed 's/^/notes /' "$4"

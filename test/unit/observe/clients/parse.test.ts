@@ -59,6 +59,15 @@ test("dates rejections by the controller's clock, from the journal and from a fi
   ])
 })
 
+test("a rejection from a further address of the member's host is from that host, also without a connection", () => {
+  const log = `log ${rejected('192.0.2.60:1')}`
+  const { rejections } = read(['clock 100.0', log, 'own 192.0.2.60'], ['clock 100.0', log])
+  expect(rejections.map(({ address, fromHost }) => [address, fromHost])).toEqual([
+    [one, 'node1'],
+    ['192.0.2.60', undefined],
+  ])
+})
+
 test('drops notes with a text in place of an address', () => {
   const notes = (address: string) =>
     read(['clock 1', `notes ${JSON.stringify({ pauses: [], lost: [{ address, at: '2026-01-01T00:00:00Z' }] })}`]).notes
