@@ -10,7 +10,7 @@ import { LabError, mustRun } from '../lab/process.ts'
 import { defaultSuite, type Suite } from '../lab/suites.ts'
 
 const labProgram = join(import.meta.dirname, '../lab/main.ts')
-const signalMembers = join(import.meta.dirname, '../lab/signal-members.ts')
+const freezeProgram = join(import.meta.dirname, '../lab/freeze-members.ts')
 
 /** Tests wait much, so two labs run side by side, unless LAB names one. More would make a small machine miss deadlines. */
 export const labNumbers = process.env['LAB'] ? [labNumber] : [1, 2]
@@ -68,7 +68,7 @@ export class Labs {
       if (added.length > 0)
         spawnSync(process.execPath, [labProgram, 'down', ...(before.length === 0 ? engine : added)], options)
       // The hosts that remain may have the demo's cluster.
-      if (before.length > 0) spawnSync(process.execPath, [signalMembers, 'CONT'], options)
+      if (before.length > 0) spawnSync(process.execPath, [freezeProgram, '--thaw'], options)
     }
   }
 }
@@ -83,7 +83,7 @@ export function labCommand(lab: number, args: readonly string[]): Promise<string
  * reports them as rejected clients, and their attempts can overload the machine.
  */
 export function freezeMembers(lab: number): Promise<string> {
-  return mustRun(process.execPath, [signalMembers, 'STOP'], { env: { LAB: String(lab) } })
+  return mustRun(process.execPath, [freezeProgram], { env: { LAB: String(lab) } })
 }
 
 /** A host with etcd uses 6 instances when it is idle, and the machine needs its own. Linux allows 128 by default. */

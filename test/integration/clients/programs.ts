@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto'
-import { existsSync } from 'node:fs'
-import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { expect } from 'vitest'
 
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
+import { cachedFolder } from '../../lab/cached-folder.ts'
 import { cache } from '../../lab/folders.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
@@ -34,7 +34,7 @@ export async function installPackages(host: NodeName, names: readonly string[]):
   const installed = await hostOutput(host, 'cat /var/lib/dpkg/status')
   const sum = createHash('sha256').update(installed).digest('hex').slice(0, 12)
   const place = join(cache, 'packages', `${names.join('+')}-${sum}`)
-  if (!existsSync(place)) await download(place, names, installed)
+  await cachedFolder(place, (scratch) => download(scratch, names, installed))
   const { container } = labHost(host)
   await mustRun('docker', ['cp', place, `${container}:/var/tmp/packages`])
   // With its sources, apt would try for minutes to download the same files.
@@ -45,16 +45,10 @@ export async function installPackages(host: NodeName, names: readonly string[]):
   await mustRun('docker', ['exec', container, 'sh', '-ec', script], { timeoutMs: 480_000 })
 }
 
-async function download(place: string, names: readonly string[], installed: string): Promise<void> {
-  await mkdir(join(cache, 'packages'), { recursive: true })
-  const folder = await mkdtemp(join(cache, 'packages', '.new-'))
-  try {
-    await writeFile(join(folder, 'status'), installed)
-    const apt = [...(await ownApt('bookworm', folder)), '-o', `Dir::State::status=${join(folder, 'status')}`]
-    for (const words of [['update'], ['install', '-y', '--download-only', '--no-install-recommends', ...names]])
-      await mustRun('apt-get', [...apt, ...words], { timeoutMs: 300_000 })
-    await rename(join(folder, 'cache/archives'), place)
-  } finally {
-    await rm(folder, { recursive: true, force: true })
-  }
+async function download(folder: string, names: readonly string[], installed: string): Promise<string> {
+  await writeFile(join(folder, 'status'), installed)
+  const apt = [...(await ownApt('bookworm', folder)), '-o', `Dir::State::status=${join(folder, 'status')}`]
+  for (const words of [['update'], ['install', '-y', '--download-only', '--no-install-recommends', ...names]])
+    await mustRun('apt-get', [...apt, ...words], { timeoutMs: 300_000 })
+  return join(folder, 'cache/archives')
 }

@@ -1,10 +1,11 @@
 import { generateKeyPairSync } from 'node:crypto'
-import { existsSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { request } from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 
 import { isInstalled } from '../../installed.ts'
+import { cachedFolder } from '../../lab/cached-folder.ts'
 import { cache } from '../../lab/folders.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
@@ -63,11 +64,13 @@ async function install(host: NodeName, name: string): Promise<void> {
 }
 
 async function fromConda(condaPackage: string, release: string, name: string): Promise<string> {
-  const place = join(cache, condaPackage, release)
-  const program = join(place, 'bin', name)
-  const create = ['create', '-y', '--no-deps', '-p', place, '-c', 'conda-forge', `${condaPackage}=${release}`]
-  if (!existsSync(program)) await mustRun('micromamba', create, { timeoutMs: 600_000 })
-  return program
+  const place = await cachedFolder(join(cache, condaPackage, release), async (scratch) => {
+    const prefix = join(scratch, 'prefix')
+    const create = ['create', '-y', '--no-deps', '-p', prefix, '-c', 'conda-forge', `${condaPackage}=${release}`]
+    await mustRun('micromamba', create, { timeoutMs: 600_000 })
+    return prefix
+  })
+  return join(place, 'bin', name)
 }
 
 /** Calls its API as an administrator. The status is 0 if it does not answer, as during its start. */

@@ -1,9 +1,8 @@
-import { existsSync } from 'node:fs'
-import { mkdir, mkdtemp, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { expect } from 'vitest'
 
+import { cachedFolder } from '../../lab/cached-folder.ts'
 import { cache } from '../../lab/folders.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
@@ -69,13 +68,10 @@ export async function expectStillLeads(host: NodeName): Promise<void> {
   expect(await journal()).not.toMatch(/demot/i)
 }
 
-async function fromPypi(version: string): Promise<string> {
-  const place = join(cache, 'packages', `patroni-${version}`)
-  if (existsSync(place)) return place
-  await mkdir(join(cache, 'packages'), { recursive: true })
-  const folder = await mkdtemp(join(cache, 'packages', '.new-'))
-  const pip = ['-m', 'pip', 'install', '--no-deps', '--no-compile', '--target', folder, `patroni==${version}`]
-  await mustRun('python3', pip, { timeoutMs: 300_000 })
-  await rename(folder, place)
-  return place
+function fromPypi(version: string): Promise<string> {
+  return cachedFolder(join(cache, 'packages', `patroni-${version}`), async (folder) => {
+    const pip = ['-m', 'pip', 'install', '--no-deps', '--no-compile', '--target', folder, `patroni==${version}`]
+    await mustRun('python3', pip, { timeoutMs: 300_000 })
+    return folder
+  })
 }

@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs'
-import { mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 
+import { cachedFolder } from '../cached-folder.ts'
 import { debianMissing } from '../debian.ts'
 import { cache } from '../folders.ts'
 import { mustRun } from '../process.ts'
@@ -17,28 +18,18 @@ export async function unpackedPackages(
   const missing = debianMissing()
   if (missing !== undefined) return { reason: missing }
   try {
-    await unpack(place, packages)
-    return { folder: place }
+    return { folder: await cachedFolder(place, (scratch) => unpack(scratch, packages)) }
   } catch (error) {
     return { reason: error instanceof Error ? error.message : String(error) }
   }
 }
 
-async function unpack(place: string, packages: readonly string[]): Promise<void> {
-  await mkdir(cache, { recursive: true })
-  const folder = await mkdtemp(join(cache, '.unpacked-'))
-  try {
-    const apt = await ownApt('bookworm', join(folder, 'apt'))
-    await mustRun('apt-get', [...apt, 'update'], { timeoutMs: 180_000 })
-    await mustRun('apt-get', [...apt, 'download', ...packages], { cwd: folder, timeoutMs: 180_000 })
-    for (const name of (await readdir(folder)).filter((each) => each.endsWith('.deb'))) {
-      await mustRun('dpkg', ['-x', join(folder, name), join(folder, 'unpacked')])
-    }
-    // The rename makes the directory appear complete. A parallel run may already have created it.
-    await rename(join(folder, 'unpacked'), place).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== 'ENOTEMPTY' && error.code !== 'EEXIST') throw error
-    })
-  } finally {
-    await rm(folder, { recursive: true, force: true })
+async function unpack(folder: string, packages: readonly string[]): Promise<string> {
+  const apt = await ownApt('bookworm', join(folder, 'apt'))
+  await mustRun('apt-get', [...apt, 'update'], { timeoutMs: 180_000 })
+  await mustRun('apt-get', [...apt, 'download', ...packages], { cwd: folder, timeoutMs: 180_000 })
+  for (const name of (await readdir(folder)).filter((each) => each.endsWith('.deb'))) {
+    await mustRun('dpkg', ['-x', join(folder, name), join(folder, 'unpacked')])
   }
+  return join(folder, 'unpacked')
 }
