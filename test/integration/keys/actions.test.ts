@@ -88,6 +88,8 @@ describe.runIf(canGetApiserver)('one mistake in Kubernetes is undone', { timeout
     await ask('DELETE', `${custom('widgets', 'default')}/probe?propagationPolicy=Foreground`)
     await expect.poll(() => uidsAt(custom('widgets')), patiently).toEqual({})
     await expectSaved('node1')
+    // `keys log` joins deletions that follow each other at once.
+    await sleep(15_000)
   })
 
   test('a Helm release comes back with its UIDs, and a Secret that was deleted later stays deleted', async () => {
@@ -102,6 +104,7 @@ describe.runIf(canGetApiserver)('one mistake in Kubernetes is undone', { timeout
     await remember(...kinds.flatMap((kind) => [pathOf('front', kind), pathOf('back', kind)]))
 
     await helm('node4', site.folder, 'uninstall', 'shop', '--namespace', 'front')
+    await untilDefinitionsAreGone('widgets', 'gadgets')
     await sleep(60_000)
     await ask('DELETE', `${pathOf('back', 'secrets')}/unrelated`)
     expect(await undo('deleted the Helm release front/shop', '/registry/')).toContain('4 ConfigMap')
@@ -141,9 +144,7 @@ describe.runIf(canGetApiserver)('one mistake in Kubernetes is undone', { timeout
       await remember(custom('backups'))
       await sleep(10_000)
       await ask('DELETE', `${definitions}/backups.zalan.example`)
-      await expect
-        .poll(() => ask('GET', `${definitions}/backups.zalan.example`), patiently)
-        .toMatchObject({ status: 404 })
+      await untilDefinitionsAreGone('backups')
       await useSource()
       const key = '/registry/apiextensions.k8s.io/customresourcedefinitions/backups.zalan.example'
       expect(await undo('deleted CustomResourceDefinition', key, '--exact')).toContain(`${source}:`)
@@ -220,6 +221,21 @@ describe.runIf(canGetApiserver)('one mistake in Kubernetes is undone', { timeout
 const custom = (plural: string, namespace?: string): string =>
   `/apis/zalan.example/v1/${namespace === undefined ? '' : `namespaces/${namespace}/`}${plural}`
 const customFields = (kind: string) => ({ apiVersion: 'zalan.example/v1', kind })
+
+/** On a busy machine, kube-apiserver can miss the mark of a CRD for minutes. A further write makes it look again. */
+async function untilDefinitionsAreGone(...plurals: string[]): Promise<void> {
+  const nudgeAtMs = Date.now() + 15_000
+  for (const path of plurals.map((plural) => `${definitions}/${plural}.zalan.example`)) {
+    const statusNow = async (): Promise<number> => {
+      const { status, text } = await ask('GET', path)
+      if (status !== 200 || Date.now() < nudgeAtMs) return status
+      const object = JSON.parse(text) as ApiObject
+      await ask('PUT', path, { ...object, metadata: { ...object.metadata, labels: { at: `${Date.now()}` } } })
+      return status
+    }
+    await expect.poll(statusNow, { ...patiently, interval: 3000 }).toBe(404)
+  }
+}
 
 /** Has `marked` in the place of the UID of an object that is marked for deletion. */
 async function uidsAt(path: string): Promise<Record<string, string>> {
