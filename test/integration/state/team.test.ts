@@ -169,7 +169,8 @@ async function othersFollowAllAdvice(): Promise<void> {
   ] as const) {
     const lines = new Set<string>(commands)
     for (const line of lines) {
-      const done = await run(name, line.split(' '))
+      // After a slow restart, `diagnose` suggests `exec --rolling -- COMMAND`.
+      const done = await run(name, line.replace(/ -- COMMAND$/, ' -- true').split(' '))
       expect([0, 3, 4], `${line}: ${done.stdout}${done.stderr}`).toContain(done.code)
       // A timer would outlive the test on this machine.
       for (const args of suggestionsOf(done.stdout)) if (!args.includes('--install')) lines.add(args.join(' '))

@@ -28,7 +28,7 @@ test('the number of a run of CI grows by one, however many commits it tests', ()
   expect(minutes.map((_, run) => runsBetween(historyAt(run)))).toEqual([0, 1, 2, 3])
 })
 
-/** What .ci/run leaves to the lab files on a slow machine. */
+/** The time that .ci/run must leave to the lab files. */
 const ciSeconds = 45 * 60
 const files = labTests('full', fullFiles()).filter(({ file }) => file !== everyCommand.file)
 
