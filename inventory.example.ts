@@ -8,7 +8,7 @@ const lab = new URL('./test/lab/.state/', import.meta.url)
 
 // The demo writes the newest version of etcd that it could download to this file.
 const newest = new URL('etcd-version', lab)
-const version = existsSync(newest) ? readFileSync(newest, 'utf8').trim() : '3.7.4'
+const version = existsSync(newest) ? readFileSync(newest, 'utf8').trim() : '3.7.5'
 
 export default defineInventory({
   cluster: 'demo',

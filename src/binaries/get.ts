@@ -4,7 +4,7 @@ import { releaseKey, type RemoteSource } from './release.ts'
 
 export interface BinaryRequest {
   source: BinarySource
-  /** The complete version, such as `3.6.17`. */
+  /** The complete version, such as `3.6.18`. */
   version: string
   arch: Architecture
   /** Receives the downloaded bytes. `total` is undefined if the server does not send the size. */

@@ -6,7 +6,7 @@ import type { Plain } from './plain-keys.ts'
 /** The inventory after all checks, with defaults and converted units. All code except the loader uses this form. */
 export interface Cluster extends Plain<'inventory'> {
   name: string
-  /** etcd version, exact: `3.6.17`. */
+  /** etcd version, exact: `3.6.18`. */
   version: string
   nodes: Node[]
   /** Source of etcd's binaries, for all hosts or for each architecture. */

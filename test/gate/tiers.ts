@@ -6,7 +6,7 @@ import { runsAlone } from './schedule.ts'
 import { hashOfFiles } from './where-run.ts'
 
 /** `npm test` runs this file, which uses each command once. It needs only these hosts and releases. */
-export const everyCommand = { file: pathOf('every-command'), hosts: 3, releases: ['3.6.17', '3.7.4'] }
+export const everyCommand = { file: pathOf('every-command'), hosts: 3, releases: ['3.6.18', '3.7.5'] }
 
 export interface LabTest extends Test {
   file: string

@@ -128,8 +128,8 @@ export const ofClients: Record<string, Incident> = {
       scene.repeat({ workers: 6 }, () => grpc.one({ method: 'Auth/Authenticate', what: 'log in', request }))
     },
   },
-  'huge-reads-3.7': { ...hugeReads(), hasEnded: true, cluster: { version: '3.7.4' } },
-  'streamed-reads-3.7': { ...hugeReads('KV/RangeStream'), cluster: { version: '3.7.4' } },
+  'huge-reads-3.7': { ...hugeReads(), hasEnded: true, cluster: { version: '3.7.5' } },
+  'streamed-reads-3.7': { ...hugeReads('KV/RangeStream'), cluster: { version: '3.7.5' } },
   'large-requests': {
     expected: ['requests-refused node1'],
     async provoke(scene) {
@@ -148,7 +148,7 @@ export const ofClients: Record<string, Incident> = {
   },
   'no-compaction': {
     expected: ['compaction-stopped'],
-    cluster: { version: '3.7.4', settings: smallQuota },
+    cluster: { version: '3.7.5', settings: smallQuota },
     async prepare(scene) {
       const kv = await scene.kv()
       await pLimit(16).map([...Array(5000).keys()], (turn) => put(kv, `/invoices/drafts/${turn % 10}`, 7000))
@@ -156,7 +156,7 @@ export const ofClients: Record<string, Incident> = {
   },
   'free-pages': {
     expected: ['free-pages node1 node2 node3'],
-    cluster: { version: '3.7.4', settings: smallQuota },
+    cluster: { version: '3.7.5', settings: smallQuota },
     async prepare(scene) {
       await fill(scene, 6000, 7000)
       await deleteKeys(await scene.kv(), paid)

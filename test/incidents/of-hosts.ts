@@ -157,19 +157,19 @@ export const ofHosts: Record<string, Incident> = {
   },
   'stopped-process-3.7': {
     expected: ['host-paused node1'],
-    cluster: { version: '3.7.4' },
+    cluster: { version: '3.7.5' },
     hasEnded: true,
     provoke: () => hostOutput('node1', 'systemctl kill -s STOP etcd; sleep 3; systemctl kill -s CONT etcd'),
   },
   'ended-slow-disk-3.7': {
     expected: ['disk-slow node1'],
-    cluster: { version: '3.7.4' },
+    cluster: { version: '3.7.5' },
     hasEnded: true,
     provoke: (scene) => scene.throttle('node1', 25).then(() => sleep(15_000)),
   },
   'cpu-quota': {
     expected: ['cpu-starved node2'],
-    cluster: { version: '3.5.36' },
+    cluster: { version: '3.5.37' },
     async provoke(scene) {
       await scene.job('node2', 'transcode', 'while :; do :; done', '--nice 15')
       await scene.limit('node2', '--cpu-period 500000 --cpu-quota 50000', '--cpu-quota -1')

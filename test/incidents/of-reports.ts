@@ -115,7 +115,7 @@ export const ofReports: Record<string, Incident> = {
   // https://github.com/etcd-io/etcd/issues/10015: a script removes a member without the knowledge of its operator.
   'removed-member': {
     expected: ['member-down node3'],
-    cluster: { version: '3.5.36' },
+    cluster: { version: '3.5.37' },
     async provoke() {
       // etcd removes a member only after all voters have been connected for 5 s.
       await sleep(3000)

@@ -45,7 +45,7 @@ test('init writes an inventory for the hosts', async () => {
   mkdirSync(join(home, '.ssh'), { recursive: true })
   copyFileSync(stateFiles.knownHosts, join(home, '.ssh/known_hosts'))
   const nodes = hosts.map((name) => `${name}=${labHost(name).address}`).join(' ')
-  const args = ['--cluster', 'test', '--etcd', '3.6.17', '--nodes', nodes, '--user', 'deploy', '--key', stateFiles.key]
+  const args = ['--cluster', 'test', '--etcd', '3.6.18', '--nodes', nodes, '--user', 'deploy', '--key', stateFiles.key]
   await run('init', args, { cwd: home, env: { HOME: home, SSH_AUTH_SOCK: undefined } })
   expect(await run('inventory', [], { cwd: home })).toContain(labHost('node3').address)
   expect(await run('completion', ['bash'])).toContain('etcd-deploy')
@@ -140,9 +140,9 @@ test('deleted data comes back from a snapshot', async () => {
 })
 
 test('the cluster gets the next release, and a member another address', async () => {
-  site.edit({ binaries: { file: await tarballOf('3.7.4') } })
-  await run('upgrade', ['3.7.4', '--yes', '--no-snapshot'])
-  for (const host of hosts) expect(await versionOn(host)).toBe('3.7.4')
+  site.edit({ binaries: { file: await tarballOf('3.7.5') } })
+  await run('upgrade', ['3.7.5', '--yes', '--no-snapshot'])
+  for (const host of hosts) expect(await versionOn(host)).toBe('3.7.5')
   await setAddresses('node2', [labHost('node2').address, otherAddress('node2')])
   await run('change-ip', ['node2', otherAddress('node2'), '--yes', '--no-snapshot'])
   expect((await memberList()).join()).toContain(`https://${otherAddress('node2')}:2380`)
@@ -162,7 +162,7 @@ test('one survivor is recovered, and admits only members at its peer port', asyn
 
 test('authentication is turned on, gets a new key, and is turned off', async () => {
   const { node1 = {} } = site.inventory.nodes
-  site.edit({ version: '3.7.4', nodes: { node1 }, auth: { roles: { viewer: { read: ['/app/'] } } } })
+  site.edit({ version: '3.7.5', nodes: { node1 }, auth: { roles: { viewer: { read: ['/app/'] } } } })
   await run('auth enable', ['--yes', '--allow-downtime'])
   expect(await run('auth list')).toMatch(/authentication is on[^]*viewer +read the prefix \/app\//)
   await run('auth rotate-key', ['--yes', '--allow-downtime'])
@@ -188,13 +188,13 @@ test('requests are written for a CA that keeps its key, and its answers are acce
 
 test('adopt takes over an etcd that was set up by hand', async () => {
   await labReset(hosts)
-  await startByHand('node1', await tarballOf('3.6.17'))
+  await startByHand('node1', await tarballOf('3.6.18'))
   const [home, { address }] = [join(site.folder, 'home'), labHost('node1')]
   passphrase = (await run('state passphrase', ['--generate'])).trim()
   const options = { cwd: home, env: { HOME: home, SSH_AUTH_SOCK: undefined, ETCD_STATE_PASSPHRASE: passphrase } }
   rmSync(join(home, 'inventory.ts'))
   const login = ['--user', 'deploy', '--key', stateFiles.key, '--sudo', 'yes']
-  await run('adopt', [address, ...login, '--binaries', await tarballOf('3.6.17'), '--state', 'yes', '--yes'], options)
+  await run('adopt', [address, ...login, '--binaries', await tarballOf('3.6.18'), '--state', 'yes', '--yes'], options)
   expect(existsSync(join(home, 'inventory.ts'))).toBe(true)
   await run('adopt', ['--convert', '--yes', '--allow-downtime', '--no-snapshot'], options)
   await run('plan', ['--detailed-exitcode'], options)

@@ -16,7 +16,7 @@ import type { ControllerName } from './step.ts'
 
 /** Three or four of these have a member. */
 export const memberHosts: NodeName[] = ['node1', 'node2', 'node3', 'node4']
-export const releases = ['3.6.17', '3.7.4'] as const
+export const releases = ['3.6.18', '3.7.5'] as const
 export const keptBackups = 2
 
 /** One cluster with all that surrounds it. */

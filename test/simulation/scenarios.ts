@@ -42,13 +42,13 @@ const lossOfQuorum = ['stop node1', 'put newest', 'kill node3', 'kill node4', 'k
 const backup = ['put saved', 'snapshot save backup.db', 'put unsaved']
 
 export const scenarios: Record<string, Scenario> = {
-  upgrade: { ...cluster({ version: '3.6.17' }), commands: ['upgrade 3.7.4'], faults: inRollingChange },
+  upgrade: { ...cluster({ version: '3.6.18' }), commands: ['upgrade 3.7.5'], faults: inRollingChange },
   'upgrade-from-3.5': {
-    ...cluster({ version: '3.5.36', tls: 'off' }),
-    commands: ['upgrade 3.6.17'],
+    ...cluster({ version: '3.5.37', tls: 'off' }),
+    commands: ['upgrade 3.6.18'],
     faults: inRollingChange,
   },
-  downgrade: { ...cluster({ tls: 'off' }), commands: ['upgrade 3.5.36'], faults: inRollingChange },
+  downgrade: { ...cluster({ tls: 'off' }), commands: ['upgrade 3.5.37'], faults: inRollingChange },
   'member-add': {
     ...cluster({ nodes: 5, members: 4 }),
     commands: ['member add node5'],
@@ -96,12 +96,12 @@ export const scenarios: Record<string, Scenario> = {
   },
   'exec-rolling': { ...cluster({ tls: 'off' }), commands: ['exec --rolling -- true'], faults: inRollingChange },
   'replace-in-upgrade': {
-    ...cluster({ tls: 'off' }, 'upgrade 3.7.4 @upgrade-member.sh', 'kill node3'),
+    ...cluster({ tls: 'off' }, 'upgrade 3.7.5 @upgrade-member.sh', 'kill node3'),
     commands: ['member replace node3 --with 10.0.0.9', 'upgrade'],
     faults: ['kill node3'],
   },
   'replace-in-downgrade': {
-    ...cluster({ tls: 'off' }, 'upgrade 3.5.36 @enable-downgrade.sh', 'wipe node3'),
+    ...cluster({ tls: 'off' }, 'upgrade 3.5.37 @enable-downgrade.sh', 'wipe node3'),
     commands: ['member replace node3', 'upgrade'],
     faults: [],
   },
@@ -220,7 +220,7 @@ interface Shape {
 }
 
 function cluster(shape: Shape, ...more: string[]): Pick<Scenario, 'begin' | 'setUp'> {
-  const { nodes = 3, members = nodes, version = '3.6.17', tls = 'mutual' } = shape
+  const { nodes = 3, members = nodes, version = '3.6.18', tls = 'mutual' } = shape
   const lines = Array.from({ length: members }, (_, index) => nodeLine(`node${index + 1}`))
   const auth = shape.hasPassword ? "  auth: { root: { password: { env: 'ROOT_PASSWORD' } } },\n" : ''
   const text = `export default {

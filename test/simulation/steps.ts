@@ -13,8 +13,8 @@ import { stateKey } from './state-key.ts'
 import { decide } from './user.ts'
 
 // A trace is a list of steps, each one of these:
-//   upgrade 3.7.4      a command
-//   upgrade 3.7.4 @5   a command that is killed at its fifth cut; with @NAME.sh, after the first run of that script
+//   upgrade 3.7.5      a command
+//   upgrade 3.7.5 @5   a command that is killed at its fifth cut; with @NAME.sh, after the first run of that script
 //   kill node3         a fault
 //   put KEY            an act of clients
 //   disown             the cluster looks as if a person had set it up

@@ -12,7 +12,7 @@ export function checkVersion(value: unknown): VersionCheck {
   return { version, warnings: releaseAdvice(version) }
 }
 
-/** `v3.6.17` or `3.6.17` → `3.6.17`. Returns undefined for anything else, also for ranges and pre-releases. */
+/** `v3.6.18` or `3.6.18` → `3.6.18`. Returns undefined for anything else, also for ranges and pre-releases. */
 export function parseVersion(text: string): string | undefined {
   const match = /^v?((?:0|[1-9]\d{0,5})\.(?:0|[1-9]\d{0,5})\.(?:0|[1-9]\d{0,5}))$/.exec(text.trim())
   return match?.[1]
@@ -29,7 +29,7 @@ export function atLeast(version: string, minimum: string): boolean {
   return compareVersions(version, minimum) >= 0
 }
 
-/** `3.6.17` → `3.6`. */
+/** `3.6.18` → `3.6`. */
 export function minorSeries(version: string): string {
   const [major, minor] = numbers(version)
   return `${major}.${minor}`

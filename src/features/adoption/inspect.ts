@@ -138,7 +138,7 @@ async function sshOf(addresses: readonly string[], options: InspectOptions, file
   if (login !== undefined)
     throw usageError(`${login}@${host} is not an address`, `name the user separately: ${host} --ssh-user ${login}`)
   const raw = await answersOf(
-    { ...options, cluster: 'found', etcd: '3.6.17', nodes: addresses.join(' '), tls: 'mutual' },
+    { ...options, cluster: 'found', etcd: '3.6.18', nodes: addresses.join(' '), tls: 'mutual' },
     {
       file,
       ask: undefined,

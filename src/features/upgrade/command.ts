@@ -15,7 +15,7 @@ import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { flawProblems } from '#preflight/certificates/ca-flaws.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
 import { lockoutProblems } from '#preflight/releases/lockouts.ts'
-import { chosenReleaseProblems } from '#preflight/releases/problems.ts'
+import { releaseProblems } from '#preflight/releases/problems.ts'
 import { abortLine, hostsClaiming, recordNames } from '#preflight/unfinished.ts'
 import { confirmQuorumImpact } from '#session/confirm.ts'
 import { beginOperation } from '#session/operation/record.ts'
@@ -124,7 +124,7 @@ async function decide(
   const isMember = ({ name }: Node): boolean => session.cluster.nodes.some((node) => node.name === name)
   const desired =
     asked === undefined ? session : { ...session, cluster: { ...asked, nodes: asked.nodes.filter(isMember) } }
-  refuse(session, chosenReleaseProblems(desired.cluster.version))
+  refuse(session, releaseProblems(desired.cluster.version))
   const record = own === undefined ? newRecord(desired, found) : await resumed(session, own, asked, observed)
   if (record !== undefined) return planOf(session, desired, options, { ...found, record, isNamed: asked !== undefined })
   // Without an edit, no lock is needed, and so no passphrase of the shared state.

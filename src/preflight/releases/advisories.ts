@@ -14,11 +14,6 @@ export interface Advisory {
   fixed: readonly string[]
   /** With it, a user can do more than its roles allow. */
   bypassesRoles?: true
-  /**
-   * Only the newest releases fix it, and only etcd's source shows the harm. Such a bug counts when a release is chosen,
-   * but does not by itself raise a warning for a running cluster, which would make `maintain` exit with 4.
-   */
-  isProvisional?: true
 }
 
 /** The known bugs of a release, each with the nearest release that fixes it. */
@@ -104,13 +99,12 @@ const advisories: readonly Advisory[] = [
   {
     id: 'backend.Defrag',
     text: 'a power cut after etcdctl defrag can bring the old database back',
-    isProvisional: true,
     fixed: ['3.5.37', '3.6.18', '3.7.5'],
   },
   {
     id: 'mkGteRange',
     text: 'a request with an empty range end may reach keys without permission',
-    isProvisional: true,
+    bypassesRoles: true,
     fixed: ['3.5.37', '3.6.18', '3.7.5'],
   },
 ]

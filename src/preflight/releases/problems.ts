@@ -15,36 +15,24 @@ export function releaseProblems(
   auth?: Auth,
 ): Problem[] {
   const running = reachedHosts(observed).flatMap(([, { etcd }]) => etcd?.status?.version ?? [])
-  const versions = [...new Set([desired, ...running])].filter((version) =>
-    advisoriesOf(version).some(({ isProvisional }) => isProvisional !== true),
-  )
-  return versions.flatMap((version) =>
-    knownBugs(version, (fixed) => {
-      const way = sameSeries(fixed, version) ? suggest`upgrade ${fixed}` : `${manual('docs/upgrades.md')} has the steps`
-      return [
-        `use ${fixed} or newer; for a running cluster: ${way}`,
-        ...lockoutProblems(auth, version, fixed).flatMap(({ error }) => [`but ${error.message}`, ...error.next]),
-      ]
-    }),
-  )
+  return [...new Set([desired, ...running])].flatMap((version) => knownBugs(version, auth))
 }
 
-/** Warns about the release that `init` or `upgrade` is given. */
-export function chosenReleaseProblems(version: string): Problem[] {
-  const problems = releaseProblems(version)
-  return problems.length > 0 ? problems : knownBugs(version, (fixed) => [`use ${fixed} or newer`])
-}
-
-function knownBugs(version: string, adviceFor: (fixed: string) => string[]): Problem[] {
+function knownBugs(version: string, auth: Auth | undefined): Problem[] {
   const advisories = advisoriesOf(version)
   const fixed = advisories
     .map(({ fixedIn }) => fixedIn)
     .toSorted(compareVersions)
     .at(-1)
   if (fixed === undefined) return []
+  const way = sameSeries(fixed, version) ? suggest`upgrade ${fixed}` : `${manual('docs/upgrades.md')} has the steps`
   const error = new DeployError({
     message: `etcd ${version} has known bugs that endanger data or security`,
-    next: [...advisories.map(({ id, text, fixedIn }) => `${id}: ${text} (fixed in ${fixedIn})`), ...adviceFor(fixed)],
+    next: [
+      ...advisories.map(({ id, text, fixedIn }) => `${id}: ${text} (fixed in ${fixedIn})`),
+      `use ${fixed} or newer; for a running cluster: ${way}`,
+      ...lockoutProblems(auth, version, fixed).flatMap((each) => [`but ${each.error.message}`, ...each.error.next]),
+    ],
   })
   return [{ error, warning: true }]
 }

@@ -3,8 +3,8 @@ import type { Operation } from '../operation.ts'
 
 export const upgradeOperations: readonly Operation[] = [
   { ...to('3.5.16', '3.5.30'), variant: 'a patch release' },
-  { ...to('3.6.17', '3.7.4'), variant: 'the next series' },
-  { ...to('3.7.4', '3.6.17'), variant: 'a downgrade' },
+  { ...to('3.6.18', '3.7.5'), variant: 'the next series' },
+  { ...to('3.7.5', '3.6.18'), variant: 'a downgrade' },
 ]
 
 function to(from: string, release: string): Operation {

@@ -11,7 +11,7 @@ export const dockerRun: FoundKind = {
     const initialCluster = members.map(({ name, address }) => `${name}=http://${address}:2380`).join(',')
     await Promise.all(
       members.map(async ({ host, name, address }) => {
-        const image = await installDocker(host, '3.6.17')
+        const image = await installDocker(host, '3.6.18')
         const flags = {
           name,
           'data-dir': '/etcd-data',
@@ -36,7 +36,7 @@ export const dockerRun: FoundKind = {
 export const apisix: FoundKind = {
   async build([host]) {
     if (host === undefined) throw new LabError('this cluster needs a host')
-    const image = await installDocker(host, '3.6.17')
+    const image = await installDocker(host, '3.6.18')
     const variables = {
       ETCD_DATA_DIR: '/bitnami/etcd/data',
       ETCD_ADVERTISE_CLIENT_URLS: 'http://etcd:2379',
@@ -45,9 +45,9 @@ export const apisix: FoundKind = {
     const environment = Object.entries(variables).map(([name, value]) => `--env ${name}=${value}`)
     await hostOutput(
       host,
-      `docker tag ${image} bitnami/etcd:3.6.17
+      `docker tag ${image} bitnami/etcd:3.6.18
        docker run --detach --name apisix-etcd-1 --net=host --restart=always --volume=etcd_data:/bitnami/etcd \\
-         ${environment.join(' ')} bitnami/etcd:3.6.17 /usr/local/bin/etcd`,
+         ${environment.join(' ')} bitnami/etcd:3.6.18 /usr/local/bin/etcd`,
     )
     const cluster = { endpoints: [`http://${labHost(host).address}:2379`] }
     await untilAnswering(cluster)

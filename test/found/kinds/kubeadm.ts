@@ -11,7 +11,7 @@ import { installRelease, printed, startUnit, writeFiles } from '../on-hosts.ts'
 import { untilAnswering } from '../until-answering.ts'
 import { untilDone } from '../until-done.ts'
 
-const etcd = '3.6.17'
+const etcd = '3.6.18'
 const image = '/var/lib/containerd/images/etcd'
 const pki = '/etc/kubernetes/pki'
 

@@ -6,7 +6,7 @@ import { newOpensslCa, type OpensslCa } from '../openssl-ca.ts'
 import { settingsText } from '../settings-text.ts'
 import { untilAnswering } from '../until-answering.ts'
 
-const version = '3.5.36'
+const version = '3.5.37'
 const ssl = '/etc/ssl/etcd/ssl'
 const hundredYears = 36_500
 

@@ -26,7 +26,7 @@ export function managed({ unit, program, title, etcd, data, ports }: Manager): F
       if (host === undefined) throw new LabError('this cluster needs a host')
       const { client, peer } = ports ?? { client: 2379, peer: 2380 }
       const { address } = labHost(host)
-      await installRelease(host, '3.6.17', '/var/tmp/release')
+      await installRelease(host, '3.6.18', '/var/tmp/release')
       // A copy of a shell is a parent process whose executable has the right name.
       await hostOutput(
         host,
@@ -80,7 +80,7 @@ export const managers: Readonly<Record<string, Manager>> = {
     unit: 'etcd-manager',
     program: '/opt/etcd-manager/etcd-manager',
     title: '/etcd-manager --cluster-name=etcd',
-    etcd: '/opt/etcd-v3.6.17/etcd',
+    etcd: '/opt/etcd-v3.6.18/etcd',
     data: '/mnt/master-vol-1/data/token',
     ports: { client: 4001, peer: 2380 },
   },

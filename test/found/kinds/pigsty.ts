@@ -13,7 +13,7 @@ export const pigstyUser = { name: 'pg-meta', password: 'of-pg-meta', prefix: '/p
  * Like Pigsty: a YAML file, one certificate for clients and peers, and a CA whose key is on no host. Clients need a certificate, but log in
  * by password, as there is no client-cert-auth.
  */
-export function pigsty(version = '3.6.17'): FoundKind {
+export function pigsty(version = '3.6.18'): FoundKind {
   return {
     async build(hosts) {
       const members = hosts.map((host, index) => ({ host, name: `etcd-${index + 1}`, address: labHost(host).address }))

@@ -13,7 +13,7 @@ export const rke2: FoundKind = {
   async build([host]) {
     if (host === undefined) throw new LabError('this cluster needs a host')
     const { address } = labHost(host)
-    await installRelease(host, '3.6.17', '/var/lib/containerd/images/hardened-etcd/usr/local/bin')
+    await installRelease(host, '3.6.18', '/var/lib/containerd/images/hardened-etcd/usr/local/bin')
     await installKubelet(host)
     await writeFiles(host, {
       [`${data}/config`]: configuration(host, address),
@@ -48,7 +48,7 @@ spec:
   - command:
     - etcd
     - --config-file=${data}/config
-    image: index.docker.io/rancher/hardened-etcd:v3.6.17
+    image: index.docker.io/rancher/hardened-etcd:v3.6.18
     name: etcd
     volumeMounts:
     - mountPath: ${data}

@@ -17,11 +17,11 @@ const cells: { version: string; mode: 'mutual' | 'off'; members: number }[] = [
   { version: '3.3.25', mode: 'mutual', members: 3 },
   { version: '3.4.23', mode: 'mutual', members: 1 },
   { version: '3.5.16', mode: 'off', members: 3 },
-  { version: '3.7.4', mode: 'mutual', members: 5 },
+  { version: '3.7.5', mode: 'mutual', members: 5 },
 ]
 
 /** The other files move the members of three, with TLS. */
-const usual = { version: '3.6.17', mode: 'off' as const, members: 1 }
+const usual = { version: '3.6.18', mode: 'off' as const, members: 1 }
 
 describe.each(cases<(typeof cells)[number]>([usual], cells))(
   'etcd $version, TLS $mode, $members members',

@@ -81,7 +81,7 @@ test('with only SSH, adopt writes the inventory again, and lists what it lacks',
   rmSync(blank.file)
   mkdirSync(join(blank.folder, '.ssh'))
   copyFileSync(stateFiles.knownHosts, join(blank.folder, '.ssh/known_hosts'))
-  const login = ['--ssh-user', 'deploy', '--ssh-key', stateFiles.key, '--binaries', await tarballOf('3.6.17')]
+  const login = ['--ssh-user', 'deploy', '--ssh-key', stateFiles.key, '--binaries', await tarballOf('3.6.18')]
   blank.env['HOME'] = blank.folder
   const run = await runEtcdDeploy(['adopt', labHost('node2').address, ...login, '--json'], {
     cwd: blank.folder,

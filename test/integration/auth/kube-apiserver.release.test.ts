@@ -9,7 +9,7 @@ import { tlsOf } from '../support/store.ts'
 
 const patience = { timeout: 180_000, interval: 2000 }
 
-test.runIf(canGetApiserver).each(['3.4.23', '3.7.4'])(
+test.runIf(canGetApiserver).each(['3.4.23', '3.7.5'])(
   'with etcd %s, kube-apiserver logs in by its certificate, stores objects and compacts',
   { timeout: 900_000 },
   async (version) => {

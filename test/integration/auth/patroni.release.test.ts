@@ -27,7 +27,7 @@ beforeAll(async () => {
 }, 900_000)
 afterAll(() => labReset(['node4']))
 
-test.each(['3.4.23', '3.7.4'])(
+test.each(['3.4.23', '3.7.5'])(
   'with etcd %s, Patroni keeps its primary through auth enable, restart, a new CA and a replaced member',
   { timeout: 900_000 },
   async (version) => {

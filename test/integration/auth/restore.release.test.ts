@@ -6,7 +6,7 @@ import { hostOutput, onHost } from '../../lab/lab.ts'
 import { clusterOn, long } from '../recovery/lost-quorum.ts'
 import { expectDone } from '../support/run-events.ts'
 
-test.for(['3.3.25', '3.4.23', '3.5.36', '3.7.4'])(
+test.for(['3.3.25', '3.4.23', '3.5.37', '3.7.5'])(
   'etcd %s works with the users that a restore has written',
   long,
   async (version) => {

@@ -24,7 +24,7 @@ const patient = { timeoutMs: 400_000 }
 const outdated = { env: { DB_PASSWORD: leaked } }
 const onAll = (command: string): Promise<string[]> => Promise.all(hosts.map((host) => hostOutput(host, command)))
 
-describe.each(cases(['3.6.17'], ['3.5.36', '3.7.4']))(
+describe.each(cases(['3.6.18'], ['3.5.37', '3.7.5']))(
   'old users and passwords in %s',
   { timeout: 500_000 },
   (version) => {

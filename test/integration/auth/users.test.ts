@@ -21,7 +21,7 @@ const auth = {
 
 const changesOf = (run: Run): string[] => eventsOf(run, 'change-begin').map(({ what }) => what)
 
-describe.each(cases(['3.6.17'], ['3.4.23', '3.5.30', '3.7.4']))('a new cluster of %s with auth', (version) => {
+describe.each(cases(['3.6.18'], ['3.4.23', '3.5.30', '3.7.5']))('a new cluster of %s with auth', (version) => {
   let site: Site
   const login = async (password: string, user = 'db') => tokenOf('node1', await tlsOf(site, 'db'), user, password)
   const putAsApp = async (key: string) => putByCertificate('node1', await tlsOf(site, 'app'), key)

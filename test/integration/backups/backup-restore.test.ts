@@ -74,7 +74,7 @@ if (!isReleaseRun)
     },
   )
 
-test.each(cases([], ['3.4.23', '3.5.16', '3.7.4']))(
+test.each(cases([], ['3.4.23', '3.5.16', '3.7.5']))(
   'a backup of etcd %s passes its test after a compaction up to the present revision',
   async (version) => {
     const site = await newCluster(['node1'], { version, backup: { every: '6h' } })

@@ -12,7 +12,7 @@ import { expectDone, notesOf, problemText } from '../support/run-events.ts'
 import type { Site, SiteOptions } from '../support/site.ts'
 import { cases, isReleaseRun } from '../support/tier.ts'
 
-const versions = cases(['3.6.17'], ['3.3.25', '3.4.23', '3.5.30', '3.7.4'])
+const versions = cases(['3.6.18'], ['3.3.25', '3.4.23', '3.5.30', '3.7.5'])
 
 async function clusterWithData(options: Partial<SiteOptions> = {}): Promise<Site> {
   const site = await newCluster(['node1'], { backup: { every: '6h', test: '7d' }, ...options })

@@ -64,7 +64,7 @@ if (!isReleaseRun)
     let site: Site
     let file: string
 
-    beforeAll(async () => void ({ site, file } = await siteWithSnapshot('3.6.17', { paths: wal })))
+    beforeAll(async () => void ({ site, file } = await siteWithSnapshot('3.6.18', { paths: wal })))
     afterAll(() => site.remove())
 
     test('a restore is refused while the cluster exists', async () => {
@@ -115,7 +115,7 @@ if (!isReleaseRun)
     })
   })
 
-test.for(cases([], ['3.3.25', '3.4.23', '3.5.16', '3.7.4']))('%s: restores a snapshot after down', async (version) => {
+test.for(cases([], ['3.3.25', '3.4.23', '3.5.16', '3.7.5']))('%s: restores a snapshot after down', async (version) => {
   const { site, file } = await siteWithSnapshot(version)
   await expectDone(site.run(['down', '--yes']))
   await expectDone(site.run(['snapshot restore', file]))

@@ -153,8 +153,8 @@ const modes = ['off', 'server', 'mutual'] as const
 const cells = ready.map(({ version }, index) => ({ version, mode: modes[index % modes.length] ?? 'off' }))
 
 const tried = cases(
-  (['off', 'server'] as const).map((mode): (typeof cells)[number] => ({ version: '3.6.17', mode })),
-  cells.filter(({ version }) => version !== '3.6.17'),
+  (['off', 'server'] as const).map((mode): (typeof cells)[number] => ({ version: '3.6.18', mode })),
+  cells.filter(({ version }) => version !== '3.6.18'),
 )
 
 test.each(tried)(

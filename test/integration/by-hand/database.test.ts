@@ -12,7 +12,7 @@ const etcdutl = (words: string): Promise<string> =>
   hostOutput('node3', `systemctl stop etcd && /opt/etcd/bin/etcdutl ${words} --data-dir /var/lib/etcd`)
 let site: Site
 
-beforeAll(async () => void (site = await newCluster(three, { version: '3.6.17' })))
+beforeAll(async () => void (site = await newCluster(three, { version: '3.6.18' })))
 afterAll(() => site.remove())
 
 test('the advice repairs a database that root has defragmented', long, async () => {

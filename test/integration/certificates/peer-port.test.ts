@@ -15,7 +15,7 @@ const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const tls = { clients: { app: { cn: 'app' } } }
 
 // 3.4.23 has only TLS 1.2, in which a rejected client does not see the member's certificate.
-describe.each(cases(['3.4.23'], ['3.5.30', '3.6.17', '3.7.4']))(
+describe.each(cases(['3.4.23'], ['3.5.30', '3.6.18', '3.7.5']))(
   'a running cluster of %s',
   { timeout: 400_000 },
   (version) => {

@@ -25,8 +25,8 @@ import { untilHealthy } from '../support/until-healthy.ts'
 
 const { ready } = await prepareReleases()
 const releases = cases(
-  ready.filter(({ version }) => version === '3.6.17'),
-  ready.filter(({ version }) => version !== '3.6.17'),
+  ready.filter(({ version }) => version === '3.6.18'),
+  ready.filter(({ version }) => version !== '3.6.18'),
 )
 const names = ['node1', 'node2', 'node3']
 const notBefore = new Date(Date.now() - 300_000)

@@ -10,7 +10,7 @@ import { summaryOf, stoppedMembers, eventText } from '../support/run-events.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
 import { newSite } from '../support/site.ts'
 
-const cells = Object.entries({ '3.3.25': 3, '3.5.30': 3, '3.7.4': 5 })
+const cells = Object.entries({ '3.3.25': 3, '3.5.30': 3, '3.7.5': 5 })
 const { skipped } = await prepareReleases()
 const gaps: string[] = []
 

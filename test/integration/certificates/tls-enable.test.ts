@@ -12,11 +12,11 @@ import { eventsOf, summaryOf, problemText } from '../support/run-events.ts'
 import { newSite, nextJob, type Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
-const otherVersions = ['3.3.25', '3.5.16', '3.7.4']
+const otherVersions = ['3.3.25', '3.5.16', '3.7.5']
 
-describe.each(cases(['3.6.17'], otherVersions))('etcd %s', (version) => {
+describe.each(cases(['3.6.18'], otherVersions))('etcd %s', (version) => {
   const hosts: NodeName[] =
-    version === '3.7.4' ? ['node1', 'node2', 'node3', 'node4', 'node5'] : ['node1', 'node2', 'node3']
+    version === '3.7.5' ? ['node1', 'node2', 'node3', 'node4', 'node5'] : ['node1', 'node2', 'node3']
   let site: Site
 
   beforeAll(async () => {

@@ -19,7 +19,7 @@ import { tarballOf } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
 // Real etcd on loopback judges each certificate. The cases need no lab.
-const newest = '3.7.4'
+const newest = '3.7.5'
 const folder = mkdtempSync(join(tmpdir(), 'verdicts-etcd-'))
 const ca = await sampleCa()
 const server = await makeLeaf(ca, leafRequest())
@@ -34,7 +34,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true })
 })
 
-describe.each(cases([newest], ['3.3.25', '3.4.23', '3.5.16', '3.5.36', '3.6.17']))('etcd %s', (version) => {
+describe.each(cases([newest], ['3.3.25', '3.4.23', '3.5.16', '3.5.37', '3.6.18']))('etcd %s', (version) => {
   beforeAll(async () => {
     mkdirSync(join(folder, version))
     await mustRun('tar', ['-C', join(folder, version), '--strip-components=1', '-xzf', await tarballOf(version)])

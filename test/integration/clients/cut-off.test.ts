@@ -23,7 +23,7 @@ beforeAll(async () => {
     tls: { clients: { app: { cn: 'app', deliver } } },
   })
   for (const host of ['node1', 'node4'] as const) {
-    await installEtcdctl(host, '3.6.17')
+    await installEtcdctl(host, '3.6.18')
     await hostOutput(host, 'mv /var/tmp/etcdctl /usr/local/bin/app')
   }
 }, 600_000)

@@ -21,8 +21,8 @@ import { cases } from '../support/tier.ts'
 
 const { ready } = await prepareReleases()
 const releases = cases(
-  ready.filter(({ version }) => version === '3.6.17'),
-  ready.filter(({ version }) => version !== '3.6.17'),
+  ready.filter(({ version }) => version === '3.6.18'),
+  ready.filter(({ version }) => version !== '3.6.18'),
 )
 const folder = mkdtempSync(join(tmpdir(), 'flags-etcd-'))
 const limit = pLimit(2)

@@ -36,7 +36,7 @@ function run(args: string[]): Promise<Run> {
 
 function flags(...more: string[]): string[] {
   const nodes = hosts.map((name) => `${name}=${labHost(name).address}`).join(' ')
-  return ['init', '--cluster', 'test', '--etcd', '3.6.17', '--nodes', nodes, '--key', stateFiles.key, ...more]
+  return ['init', '--cluster', 'test', '--etcd', '3.6.18', '--nodes', nodes, '--key', stateFiles.key, ...more]
 }
 
 test('init tests the hosts and writes an inventory that up accepts', async () => {
@@ -54,7 +54,7 @@ test('init tests the hosts and writes an inventory that up accepts', async () =>
   expect(shown.code, shown.stderr).toBe(0)
   // The hosts of the lab cannot download etcd's releases.
   const { ready } = await prepareReleases()
-  const tarball = ready.find(({ version }) => version === '3.6.17')?.tarball
+  const tarball = ready.find(({ version }) => version === '3.6.18')?.tarball
   const file = join(folder, 'inventory.ts')
   const text = readFileSync(file, 'utf8').replace(/\}\)\n$/, `  binaries: { file: ${JSON.stringify(tarball)} },\n})\n`)
   writeFileSync(file, text)

@@ -161,9 +161,9 @@ describe('data', () => {
 describe('edits of the inventory that need another command than up', () => {
   test('another version needs upgrade', async () => {
     const copy = await copyOfSite()
-    copy.edit({ version: '3.7.4' })
+    copy.edit({ version: '3.7.5' })
     const run = await refused(() => copy.run('up'))
-    expect(problemText(run)).toMatch(/etcd 3\.6\.17 runs here, but the inventory sets 3\.7\.4/)
+    expect(problemText(run)).toMatch(/etcd 3\.6\.18 runs here, but the inventory sets 3\.7\.5/)
     expectReported('another version in the inventory', run)
   })
 

@@ -25,7 +25,7 @@ spec:
     - --listen-peer-urls=${url}:2380
     - --initial-advertise-peer-urls=${url}:2380
     - --initial-cluster=node1=${url}:2380
-    image: registry.k8s.io/etcd:3.6.17-0
+    image: registry.k8s.io/etcd:3.6.18-0
     name: etcd
     volumeMounts:
     - mountPath: /var/lib/etcd
@@ -34,7 +34,7 @@ spec:
 /** Like the Pod of kubeadm, whose build would take minutes. */
 const staticPod: FoundKind = {
   async build() {
-    await installRelease('node1', '3.6.17', '/var/lib/containerd/images/etcd/usr/local/bin')
+    await installRelease('node1', '3.6.18', '/var/lib/containerd/images/etcd/usr/local/bin')
     await installKubelet('node1')
     await writeFiles('node1', { '/etc/kubernetes/manifests/etcd.yaml': manifest })
     await startUnit('node1', 'kubelet')

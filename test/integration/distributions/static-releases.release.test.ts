@@ -13,11 +13,11 @@ test.runIf(currentSuite() !== defaultSuite)(
     const server = await startReleaseServer()
     onTestFinished(() => server.close())
     const nodes = ['node1', 'node2', 'node3'] as const
-    const site = await siteWith(':', { nodes, version: '3.6.17', binaries: { mirror: server.mirror } })
+    const site = await siteWith(':', { nodes, version: '3.6.18', binaries: { mirror: server.mirror } })
     await expectDone(site.run('up'))
     await typed('sudo etcdctl put a kept')
-    await expectDone(site.run(['upgrade', '3.7.4', '--yes'], { timeoutMs: 300_000 }))
-    for (const host of nodes) expect(await versionOn(host), host).toBe('3.7.4')
+    await expectDone(site.run(['upgrade', '3.7.5', '--yes'], { timeoutMs: 300_000 }))
+    for (const host of nodes) expect(await versionOn(host), host).toBe('3.7.5')
     expect(await typed('sudo etcdctl get a --print-value-only')).toBe('kept\n')
   },
 )

@@ -11,27 +11,23 @@ const hosts: NodeName[] = ['node1', 'node2', 'node3']
 export function upgrades(site: Site): Record<string, Followed> {
   return {
     'docs/upgrades.md': {
-      names: [
-        ['3.6.18', '3.6.17'],
-        ['3.5.37', '3.5.36'],
-      ],
       steps: {
         'etcd-deploy upgrade 3.6.18': {
           ...agreed,
-          before: () => withVersion(site, '3.5.36'),
-          after: () => expectRelease('3.6.17'),
+          before: () => withVersion(site, '3.5.37'),
+          after: () => expectRelease('3.6.18'),
         },
         'etcd-deploy upgrade 3.5.37': {
           ...agreed,
-          before: async () => site.edit({ binaries: { file: (await oneRelease('3.5.36')).tarball } }),
+          before: async () => site.edit({ binaries: { file: (await oneRelease('3.5.37')).tarball } }),
           after: async () => {
-            await expectRelease('3.5.36')
-            site.edit({ binaries: { file: (await oneRelease('3.6.17')).tarball } })
+            await expectRelease('3.5.37')
+            site.edit({ binaries: { file: (await oneRelease('3.6.18')).tarball } })
           },
         },
         'etcd-deploy upgrade': {
-          before: async () => site.edit({ version: '3.6.17' }),
-          after: ({ stderr }) => expect(stderr).toContain('every member runs etcd 3.6.17'),
+          before: async () => site.edit({ version: '3.6.18' }),
+          after: ({ stderr }) => expect(stderr).toContain('every member runs etcd 3.6.18'),
         },
       },
     },

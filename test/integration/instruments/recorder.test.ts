@@ -16,10 +16,10 @@ const tarballOf = (wanted: string): string => ready.find(({ version }) => versio
 /** The oldest release, the newest and one between cover each generation of etcd's server. */
 const kinds = cases(
   [
-    ['3.6.17', 'off'],
-    ['3.6.17', 'mutual with auth'],
+    ['3.6.18', 'off'],
+    ['3.6.18', 'mutual with auth'],
   ],
-  ['3.3.25', '3.5.30', '3.7.4'].filter(tarballOf).map((version) => [version, 'mutual']),
+  ['3.3.25', '3.5.30', '3.7.5'].filter(tarballOf).map((version) => [version, 'mutual']),
 )
 
 let cluster: LoopbackCluster | undefined
@@ -57,7 +57,7 @@ test.each(kinds)(
 
 if (!isReleaseRun)
   test('the recorder detects the loss if two of three members start again without their data', async () => {
-    cluster = await startLoopbackCluster(tarballOf('3.6.17'))
+    cluster = await startLoopbackCluster(tarballOf('3.6.18'))
     const { endpoints, kill, wipe, start } = cluster
     const recorder = await startRecorder({ endpoints })
     await sleep(500)

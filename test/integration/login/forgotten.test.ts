@@ -35,7 +35,7 @@ afterAll(() => site.remove())
 
 test('the advice of status replaces a forgotten password and loses no write, also after a kill', long, async () => {
   const { stdout } = await runWith(site, firstPassword, ['status'], 1)
-  expect((JSON.parse(stdout) as ClusterStatus).members.map(({ version }) => version)).toEqual(hosts.map(() => '3.6.17'))
+  expect((JSON.parse(stdout) as ClusterStatus).members.map(({ version }) => version)).toEqual(hosts.map(() => '3.6.18'))
   const advice = suggestionsOf(stdout).find((words) => words.includes('--reset-root')) ?? expect.fail(stdout)
   const options = { env: { ...site.env, ROOT_PASSWORD: 'second' }, timeoutMs: 200_000 }
   const follow = [...advice, '--yes', '--json']

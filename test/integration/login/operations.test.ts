@@ -35,8 +35,8 @@ describe('a cluster whose hosts alone know the password of root', { timeout: 600
 
   if (isReleaseRun)
     test('gets another release and another address', async () => {
-      site.edit({ binaries: { file: await tarballOf('3.7.4') } })
-      await run('upgrade', '3.7.4', '--yes')
+      site.edit({ binaries: { file: await tarballOf('3.7.5') } })
+      await run('upgrade', '3.7.5', '--yes')
       await setAddresses('node2', [labHost('node2').address, otherAddress('node2')])
       await run('change-ip', 'node2', otherAddress('node2'), ...yes)
     })

@@ -13,11 +13,11 @@ import { auth, expectNoLoans, firstPassword, runWith } from './passwords.ts'
 const secondPassword = 'second-password-of-root'
 
 const setups = cases<[string, TlsOptions]>(
-  [['3.6.17', { mode: 'server' }]],
+  [['3.6.18', { mode: 'server' }]],
   [
     ['3.4.23', { mode: 'off' }],
-    ['3.5.36', { mode: 'mutual', clientCertAuth: false }],
-    ['3.7.4', { mode: 'off' }],
+    ['3.5.37', { mode: 'mutual', clientCertAuth: false }],
+    ['3.7.5', { mode: 'off' }],
   ],
 )
 

@@ -18,7 +18,7 @@ export async function makeController(
   scratch: string,
   keys: Pick<Inventory, 'nodes' | 'tls' | 'settings'>,
 ): Promise<void> {
-  const version = '3.6.17'
+  const version = '3.6.18'
   const inventory: Inventory = {
     ...keys,
     cluster: 'test',

@@ -50,7 +50,7 @@ test('it renews, delivers and defragments, but applies nothing of an edited inve
   const { node3: _, ...nodes } = applied.nodes
   const moved = { ...app, deliver: { to: ['node1'], directory: '/etc/app/tls' } }
   site.edit({
-    version: '3.7.4',
+    version: '3.7.5',
     nodes,
     tls: { sans: ['new.example'], clients: { app: moved, other: { cn: 'other' } } },
   })

@@ -13,7 +13,7 @@ import { expectRepaired, Hosts } from './host-lost.ts'
 const nodes: NodeName[] = ['node1', 'node2', 'node3']
 const hosts = new Hosts(nodes, 'node4')
 let site: Site
-let present = '3.6.17'
+let present = '3.6.18'
 
 beforeAll(async () => {
   await labReset([...nodes, 'node4'])
@@ -26,9 +26,9 @@ const run = (args: string[]) => site.run(args, { timeoutMs: 400_000 })
 const clients = () => clientsAt(site, Object.fromEntries(nodes.map((node) => [node, hosts.address(node)])))
 
 test.each([
-  { release: '3.7.4', restarts: 1, joinsWith: '3.6.17' },
-  { release: '3.6.17', restarts: 1, joinsWith: '3.7.4' },
-  { release: '3.5.36', restarts: 2, joinsWith: '3.5.36' },
+  { release: '3.7.5', restarts: 1, joinsWith: '3.6.18' },
+  { release: '3.6.18', restarts: 1, joinsWith: '3.7.5' },
+  { release: '3.5.37', restarts: 2, joinsWith: '3.5.37' },
 ])(
   'a host dies after $restarts restarts with etcd $release, and its replacement joins with $joinsWith',
   { timeout: 600_000 },

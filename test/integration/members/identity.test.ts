@@ -8,7 +8,7 @@ import { expectDone, eventText, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { cases, isReleaseRun } from '../support/tier.ts'
 
-const otherVersions = ['3.3.25', '3.5.16', '3.7.4']
+const otherVersions = ['3.3.25', '3.5.16', '3.7.5']
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site
 
@@ -78,7 +78,7 @@ if (!isReleaseRun)
     })
   })
 
-describe.each(cases(['3.6.17'], otherVersions).map((version) => ({ version })))(
+describe.each(cases(['3.6.18'], otherVersions).map((version) => ({ version })))(
   'etcd $version lists a dead member beside its replacement of the same name',
   ({ version }) => {
     const four: NodeName[] = [...hosts, 'node4']

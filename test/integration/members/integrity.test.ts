@@ -38,7 +38,7 @@ async function compactAll(): Promise<void> {
   await hostOutput('node1', `etcdctl compact --physical ${revision}`)
 }
 
-for (const version of cases(['3.6.17'], ['3.4.23', '3.5.30', '3.7.4']))
+for (const version of cases(['3.6.18'], ['3.4.23', '3.5.30', '3.7.5']))
   test(`${version}: a damaged member is named and replaced, and the alarm ends`, long, async () => {
     // The periodic check misses the damage after a compaction of all revisions, which the other check needs.
     const compacts = atLeast(version, '3.6')
@@ -93,7 +93,7 @@ if (!isReleaseRun)
 
 if (!isReleaseRun)
   test('with the settings of init, a damaged member does not start', long, async () => {
-    site = await newCluster(hosts, { settings: initialSettings('3.6.17') })
+    site = await newCluster(hosts, { settings: initialSettings('3.6.18') })
     const recorder = await startRecorder({ writers: 2, rate: 0.1, ...(await clientsOf(site)) })
     const whileWriting = await deepStatus()
     await recorder.stop()

@@ -37,8 +37,8 @@ test('member replace ends an add after whose vote another member has lost its da
 })
 
 test('the advice leads out of an upgrade during which a host was reinstalled', { timeout: 300_000 }, async () => {
-  site.edit({ binaries: { file: await tarballOf('3.7.4') } })
-  const upgrade = ['upgrade', '3.7.4', '--yes', '--no-snapshot']
+  site.edit({ binaries: { file: await tarballOf('3.7.5') } })
+  const upgrade = ['upgrade', '3.7.5', '--yes', '--no-snapshot']
   expect((await site.run(upgrade, { killAfter: '"change-end".*restart' })).signal).toBe('SIGKILL')
   await labWipe('node3')
   const refused = await site.run(upgrade)
@@ -46,8 +46,8 @@ test('the advice leads out of an upgrade during which a host was reinstalled', {
   expect(advised, eventText(refused)).toContain('member replace node3')
   await expectDone(site.run(['member replace', 'node3', '--yes', '--no-snapshot']))
   await expectDone(site.run(upgrade))
-  site.edit({ version: '3.7.4' })
-  for (const host of hosts) expect(await versionOn(host)).toBe('3.7.4')
+  site.edit({ version: '3.7.5' })
+  for (const host of hosts) expect(await versionOn(host)).toBe('3.7.5')
 })
 
 test(

@@ -75,7 +75,7 @@ test('status reminds of the old host, and member remove cleans it up by its addr
   expect((await site.run('status')).stdout).toContain(`etcd-deploy member remove ${address}`)
   await bootHost('node3')
   // The host may have died during an operation that has ended since.
-  const record = JSON.stringify({ name: 'upgrade', args: { from: '3.6.11', to: '3.6.17' } })
+  const record = JSON.stringify({ name: 'upgrade', args: { from: '3.6.11', to: '3.6.18' } })
   await hostOutput('node3', 'cat >/var/lib/etcd-deploy/etcd/operation.json', record)
   await expectDone(site.run(['member remove', address]))
   const left = await onHost(

@@ -21,7 +21,7 @@ const member = labHost('node1')
 const repository = join(import.meta.dirname, '../../..')
 const architecture = process.arch as Architecture
 const folder = mkdtempSync(join(tmpdir(), 'etcd-deploy-installed-'))
-const version = '3.6.17'
+const version = '3.6.18'
 
 const inventory = `import { readFileSync } from 'node:fs'
 import { defineInventory, type Inventory } from 'etcd-deploy'

@@ -11,7 +11,7 @@ import { eventText, expectDone } from '../support/run-events.ts'
 import { cases } from '../support/tier.ts'
 import { clusterOn, long, loseHosts, three } from './lost-quorum.ts'
 
-test.for(cases(['3.6.17'], ['3.4.23', '3.5.30', '3.7.4']))(
+test.for(cases(['3.6.18'], ['3.4.23', '3.5.30', '3.7.5']))(
   'etcd %s: no write is lost if the first or the second member dies during a restore, with authentication and NOSPACE',
   long,
   async (version) => {

@@ -107,7 +107,7 @@ if (!isReleaseRun)
     },
   )
 
-test.for(cases([], ['3.3.25', '3.4.23', '3.5.30', '3.7.4']))(
+test.for(cases([], ['3.3.25', '3.4.23', '3.5.30', '3.7.5']))(
   'etcd %s: a crashed survivor applies its log first',
   long,
   async (version) => {

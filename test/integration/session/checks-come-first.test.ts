@@ -169,7 +169,7 @@ describe('no host changes with TLS', { timeout: 120_000 }, () => {
         'an unknown key of a client machine',
       ],
     ],
-    ['upgrade 3.6.18 --yes --allow-downtime', ['no binaries']],
+    ['upgrade 3.6.19 --yes --allow-downtime', ['no binaries']],
     ['exec --rolling --allow-downtime -- true', [records, 'no terminal for the downtime']],
   ])
 

@@ -29,13 +29,13 @@ const traces: { scenario: string; members: NodeName[]; options: ClusterOptions; 
     scenario: 'upgrade',
     members: three,
     options: {},
-    trace: `upgrade 3.7.4 @upgrade-member.sh; kill node3; status; upgrade; ${replace}; status; upgrade; status; plan`,
+    trace: `upgrade 3.7.5 @upgrade-member.sh; kill node3; status; upgrade; ${replace}; status; upgrade; status; plan`,
   },
   {
     scenario: 'downgrade',
     members: three,
     options: noTls,
-    trace: 'upgrade 3.5.36 @enable-downgrade.sh; wipe node3; status; start; member replace node3; upgrade; status',
+    trace: 'upgrade 3.5.37 @enable-downgrade.sh; wipe node3; status; start; member replace node3; upgrade; status',
   },
   {
     scenario: 'member-add',
@@ -69,7 +69,7 @@ const changeOf: Record<string, string> = {
 let server: Awaited<ReturnType<typeof startReleaseServer>>
 
 beforeAll(async () => {
-  await prepareReleases(undefined, ['3.5.36', '3.6.17', '3.7.4'])
+  await prepareReleases(undefined, ['3.5.37', '3.6.18', '3.7.5'])
   server = await startReleaseServer()
 }, 600_000)
 

@@ -12,7 +12,7 @@ import type { Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const versions = cases(['3.6.17'], ['3.3.25', '3.4.23', '3.5.16', '3.7.4'])
+const versions = cases(['3.6.18'], ['3.3.25', '3.4.23', '3.5.16', '3.7.5'])
 
 /** Uses the member's JSON gateway, because etcdctl cannot activate an alarm. */
 async function raise(site: Site, alarm: { memberID: string; alarm: 'CORRUPT' | 'NOSPACE' }): Promise<void> {

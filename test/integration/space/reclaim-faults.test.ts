@@ -106,7 +106,7 @@ if (!isReleaseRun)
     })
   })
 
-test.for(cases([], ['3.3.25', '3.5.16', '3.7.4']))(
+test.for(cases([], ['3.3.25', '3.5.16', '3.7.5']))(
   '%s: a full cluster accepts writes after one command',
   { timeout },
   async (version) => {

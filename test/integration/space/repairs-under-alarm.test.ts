@@ -12,7 +12,7 @@ import type { Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const versions = cases(['3.6.17'], ['3.4.23'])
+const versions = cases(['3.6.18'], ['3.4.23'])
 const timeout = 240_000
 let site: Site
 

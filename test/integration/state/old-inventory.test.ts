@@ -29,7 +29,7 @@ beforeAll(async () => {
   ben = await newSite({ ...ana.inventory, nodes: ['node1'], from: ana })
   Object.assign(ben.env, env)
   await expectDone(ana.run(['tls enable', '--no-pause', ...agreed]))
-  ana.edit({ tls: { mode: 'mutual' }, version: '3.7.4', binaries: { file: await tarballOf('3.7.4') } })
+  ana.edit({ tls: { mode: 'mutual' }, version: '3.7.5', binaries: { file: await tarballOf('3.7.5') } })
   await expectDone(ana.run(['upgrade', ...agreed]))
   await expectDone(ana.run('up', { env: { KEY: 'new' } }))
 }, 400_000)
@@ -69,7 +69,7 @@ test('on a terminal, up updates the file after one question, and continues', asy
     if (!wasAsked && screen.includes('[y/N]')) child.stdin.write('y\n')
   })
   expect(await once(child, 'exit'), screen).toEqual([0, null])
-  expect(readFileSync(ben.file, 'utf8')).toMatch(/3\.7\.4[^]*mutual/)
+  expect(readFileSync(ben.file, 'utf8')).toMatch(/3\.7\.5[^]*mutual/)
 })
 
 test('the replaced secret of the backups is not installed again', async () => {

@@ -119,7 +119,7 @@ test('a mistyped passphrase on an outdated controller replaces no state', long, 
 })
 
 test('ben finishes a killed upgrade with the command that status names', long, async () => {
-  ana.edit({ version: '3.7.4', binaries: { file: await tarballOf('3.7.4') } })
+  ana.edit({ version: '3.7.5', binaries: { file: await tarballOf('3.7.5') } })
   const killAfter = '"change-end".*"what":"restart'
   const killed = await withAnasKey(() => ana.run(['upgrade', '--yes', '--no-snapshot'], { killAfter }))
   expect(killed.signal, eventText(killed)).toBe('SIGKILL')

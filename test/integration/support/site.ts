@@ -33,7 +33,7 @@ export interface SiteOptions extends Partial<Omit<Inventory, 'nodes'>> {
   parent?: string
 }
 
-const testVersion = '3.6.17'
+const testVersion = '3.6.18'
 
 export async function newSite({
   nodes,

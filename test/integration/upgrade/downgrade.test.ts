@@ -47,14 +47,14 @@ function environmentOn(host: NodeName): Promise<string> {
 
 if (!isReleaseRun)
   test('a serving cluster goes from 3.7 to 3.6 and at once to 3.5', long, async () => {
-    await begunWith('3.7.4')
+    await begunWith('3.7.5')
     expect(await refusalOf('3.5.30')).toMatch(/^exit 3: [^]*first downgrade to a release of 3\.6/)
     site.edit({ settings: { 'feature-gates': { PriorityRequest: true } } })
-    expect(await refusalOf('3.6.17')).toMatch(/^exit 2: [^]*has no feature gate PriorityRequest/)
-    site.edit({ settings: initialSettings('3.7.4'), version: '3.6.17' })
+    expect(await refusalOf('3.6.18')).toMatch(/^exit 2: [^]*has no feature gate PriorityRequest/)
+    site.edit({ settings: initialSettings('3.7.5'), version: '3.6.18' })
     expect(await refusalOf()).toMatch(/^exit 3: [^]*if the inventory is outdated/)
-    site.edit({ version: '3.7.4' })
-    for (const release of ['3.6.17', '3.5.30']) {
+    site.edit({ version: '3.7.5' })
+    for (const release of ['3.6.18', '3.5.30']) {
       const { leader } = await leadership('node1')
       const run = await changeRelease(site, release, load)
       expect(notesOf(run)).toContain('snapshot saved')
@@ -67,15 +67,15 @@ if (!isReleaseRun)
   })
 
 test('the newest backup can be restored right after a downgrade', long, async () => {
-  await begunWith('3.7.4', ['node1'], { backup: { every: '6h' } })
+  await begunWith('3.7.5', ['node1'], { backup: { every: '6h' } })
   await hostOutput('node1', 'etcdctl put kept yes')
   await expectDone(site.run(['backup', 'now']))
-  await expectDone(site.run(['upgrade', '3.6.17', '--yes', '--allow-downtime']))
+  await expectDone(site.run(['upgrade', '3.6.18', '--yes', '--allow-downtime']))
   await expectDone(site.run(['snapshot', 'restore', '--replace', '--latest', '--yes']))
   expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('yes\n')
 })
 
-const cancelled = cases([{ from: '3.6.17', to: '3.5.30' }], [{ from: '3.7.4', to: '3.6.17' }])
+const cancelled = cases([{ from: '3.6.18', to: '3.5.30' }], [{ from: '3.7.5', to: '3.6.18' }])
 
 for (const { from, to } of cancelled)
   test(`a downgrade from ${from} that fails at the last member is cancelled`, long, async () => {

@@ -18,7 +18,7 @@ let server: ReleaseServer
 let site: Site
 
 beforeAll(async () => {
-  await oneRelease('3.5.36')
+  await oneRelease('3.5.37')
   server = await startReleaseServer()
   site = await newCluster(hosts, { version: isReleaseRun ? '3.4.23' : '3.5.16', binaries: { mirror: server.mirror } })
 }, 600_000)
@@ -47,22 +47,22 @@ describe('a serving cluster goes from release to release', { timeout: 400_000 },
   })
 
   test('a member that is too old for the next minor version is refused, and the message names the version to use first', async () => {
-    const run = await site.run(['upgrade', '3.6.17', '--yes'])
+    const run = await site.run(['upgrade', '3.6.18', '--yes'])
     expect(run.code, run.stdout).toBe(3)
     expect(problemText(run)).toContain('first upgrade to 3.5.32 or newer: etcd-deploy upgrade 3.5.32')
   })
 
   test('within a minor version members are upgraded one at a time, the leader last, and only once', async () => {
-    site.edit({ settings: initialSettings('3.5.36') })
-    await expectUpgraded('3.5.36')
-    const again = await site.run(['upgrade', '3.5.36'])
+    site.edit({ settings: initialSettings('3.5.37') })
+    await expectUpgraded('3.5.37')
+    const again = await site.run(['upgrade', '3.5.37'])
     expect(again.code, again.stdout).toBe(0)
-    expect(notesOf(again)).toContain('every member runs etcd 3.5.36')
+    expect(notesOf(again)).toContain('every member runs etcd 3.5.37')
   })
 
   test('upgrades from 3.5 to 3.6 and then at once to 3.7 work', async () => {
-    await expectUpgraded('3.6.17')
-    await expectUpgraded('3.7.4')
+    await expectUpgraded('3.6.18')
+    await expectUpgraded('3.7.5')
     expect(readFileSync(site.file, 'utf8')).toMatch(/feature-gates.*CompactHashCheck.*InitialCorruptCheck/)
   })
 })

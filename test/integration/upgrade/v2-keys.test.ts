@@ -33,7 +33,7 @@ const change = (code: number, command: string): Promise<Run> => run(code, comman
 
 describe('a cluster of 3.3 with keys of the v2 API', { timeout: 300_000 }, () => {
   beforeAll(async () => {
-    await oneRelease('3.5.36')
+    await oneRelease('3.5.37')
     server = await startReleaseServer()
     site = await newCluster(hosts, {
       version: '3.3.25',
@@ -76,11 +76,11 @@ describe('a cluster of 3.3 with keys of the v2 API', { timeout: 300_000 }, () =>
   })
 
   test('keys that are only in the log refuse the upgrade to 3.6, and the advice works', async () => {
-    await change(0, 'upgrade 3.5.36')
-    expect(problemText(await change(2, 'upgrade 3.6.17'))).toContain('enable-v2')
+    await change(0, 'upgrade 3.5.37')
+    expect(problemText(await change(2, 'upgrade 3.6.18'))).toContain('enable-v2')
     await withV2(false)
     expect((await run(0, 'status')).stdout).toContain(sentence)
-    const refused = await change(3, 'upgrade 3.6.17')
+    const refused = await change(3, 'upgrade 3.6.18')
     expect(stoppedMembers(refused)).toEqual([])
     expect(problemText(refused)).toContain("set 'enable-v2': true")
   })
@@ -91,19 +91,19 @@ describe('a cluster of 3.3 with keys of the v2 API', { timeout: 300_000 }, () =>
     // etcd rejects this request, but its log has it like a deletion.
     await v2('rm /coreos.com || :')
     await withV2(false)
-    const refused = problemText(await change(3, 'upgrade 3.6.17'))
-    expect(refused).toMatch(/etcd-deploy upgrade 3\.5\.36[^]*set 'enable-v2': true/)
-    expect(await versionOn('node1')).toBe('3.5.36')
-    await change(0, 'upgrade 3.5.36')
+    const refused = problemText(await change(3, 'upgrade 3.6.18'))
+    expect(refused).toMatch(/etcd-deploy upgrade 3\.5\.37[^]*set 'enable-v2': true/)
+    expect(await versionOn('node1')).toBe('3.5.37')
+    await change(0, 'upgrade 3.5.37')
     await withV2(true)
     await v2('rm --recursive /coreos.com')
     await withV2(false)
-    await change(0, 'upgrade 3.6.17')
-    expect(await versionOn('node1')).toBe('3.6.17')
+    await change(0, 'upgrade 3.6.18')
+    expect(await versionOn('node1')).toBe('3.6.18')
   })
 })
 
 async function withV2(isOn: boolean): Promise<void> {
-  site.edit({ version: '3.5.36', settings: isOn ? { 'enable-v2': true } : {} })
+  site.edit({ version: '3.5.37', settings: isOn ? { 'enable-v2': true } : {} })
   await change(0, 'up')
 }

@@ -7,9 +7,9 @@ export const wantedReleases = [
   { version: '3.4.23', suite: 'bookworm' },
   { version: '3.5.16', suite: 'trixie' },
   { version: '3.5.30', suite: 'sid' },
-  { version: '3.5.36' },
-  { version: '3.6.17' },
-  { version: '3.7.4' },
+  { version: '3.5.37' },
+  { version: '3.6.18' },
+  { version: '3.7.5' },
 ] as const satisfies { version: string; suite?: string }[]
 
 export const architecture = process.arch === 'arm64' ? 'arm64' : 'amd64'

@@ -44,7 +44,7 @@ describe.each(Object.entries(encodings))('a file in %s', (_, encode) => {
     const inventory = saved(
       'inventory.ts',
       encode(`import { organization } from './site.ts'
-export default { cluster: organization, version: '3.6.17', nodes: {} }\n`),
+export default { cluster: organization, version: '3.6.18', nodes: {} }\n`),
     )
     // Node loads these files, but vitest would load them in its own way
     const script = `const { readInventory } = await import(${JSON.stringify(new URL('../../../src/inventory/load.ts', import.meta.url).href)})

@@ -20,7 +20,7 @@ async function withGo(script?: string) {
   const { signal } = new AbortController()
   return {
     source: { kind: 'source' },
-    version: '3.6.17',
+    version: '3.6.18',
     arch: 'amd64',
     signal,
     cacheDir: join(folder, 'cache'),
@@ -36,7 +36,7 @@ test('each architecture has its own build in the cache', async () => {
 })
 
 test.each([
-  [undefined, { message: 'etcd 3.6.17 cannot be built for amd64: the controller has no Go' }],
+  [undefined, { message: 'etcd 3.6.18 cannot be built for amd64: the controller has no Go' }],
   ['echo off', { tried: 'go env GOSUMDB', exitCode: 2 }],
   [
     '[ "$1" != get ] || { echo "go: downloading x"; echo "checksum mismatch"; exit 1; } >&2',

@@ -24,7 +24,7 @@ import {
   type Packed,
 } from '../../unit/binaries/fakes.ts'
 
-const version = '3.6.17'
+const version = '3.6.18'
 const file = `etcd-v${version}-linux-amd64.tar.gz`
 const path = `/v${version}/${file}`
 const sumsPath = `/v${version}/SHA256SUMS`
@@ -371,12 +371,12 @@ describe('files of the user', () => {
 
   test('programs are refused if their version differs from the inventory', async () => {
     const folder = await temporaryFolder()
-    for (const name of ['etcd', 'etcdctl']) await writeFile(join(folder, name), elf(amd64, name, '3.7.4'))
+    for (const name of ['etcd', 'etcdctl']) await writeFile(join(folder, name), elf(amd64, name, '3.7.5'))
     const cache = await temporaryFolder()
     const ofFolder = await failure(get({ kind: 'folder', path: folder }, cache))
     expect(ofFolder.message).toBe(`etcd is not etcd ${version}, the wanted version`)
     const path = join(folder, 'etcd.tar.gz')
-    await writeFile(path, release('3.7.4'))
+    await writeFile(path, release('3.7.5'))
     expect((await failure(get({ kind: 'file', path }, cache))).message).toBe(ofFolder.message)
     expect(await readdir(cache)).toEqual([])
   })

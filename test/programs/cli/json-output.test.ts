@@ -89,7 +89,7 @@ test('the output of certs list matches its schema', async () => {
 })
 
 test('the output of init matches its schema', async () => {
-  const nodes = ['--cluster', 'prod', '--etcd', '3.6.17', '--nodes', '10.0.0.1 10.0.0.2 10.0.0.3', '--no-try']
+  const nodes = ['--cluster', 'prod', '--etcd', '3.6.18', '--nodes', '10.0.0.1 10.0.0.2 10.0.0.3', '--no-try']
   expect(await printedTypes('init', ['init', join(directory, 'inventory.ts'), ...nodes])).toEqual(['init'])
 })
 

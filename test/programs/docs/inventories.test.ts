@@ -60,7 +60,7 @@ function whole({ text }: Placed): string {
   if (isWhole(text)) return text
   const part = text.replace('https://…', 'https://files.example.com')
   // Only older versions of etcd have this flag.
-  const version = text.includes('enable-v2') ? '3.5.30' : '3.6.17'
+  const version = text.includes('enable-v2') ? '3.5.30' : '3.6.18'
   return `export default { cluster: 'prod', version: '${version}', nodes: { node1: { address: '10.0.0.1' } }, ${part} }`
 }
 

@@ -42,7 +42,7 @@ beforeEach(() => {
 const source = `// node2 is 10.0.0.2:2379, and was 10.0.0.22
 export default {
   cluster: 'prod',
-  version: '3.6.17',
+  version: '3.6.18',
   nodes: {
     node1: { address: '10.0.0.1', ssh: { jump: 'me@10.0.0.2:22' } },
     node2: { address: '10.0.0.2' },
@@ -90,7 +90,7 @@ test('an edit is shown as a diff, confirmed and written, and lines that still ha
 })
 
 test('an old value in a comment is reported, but not if another endpoint still uses it', async () => {
-  const text = `// 10.0.0.2\nexport default { cluster: 'a', version: '3.6.17', nodes: { a: { address: '10.0.0.2' } } }\n`
+  const text = `// 10.0.0.2\nexport default { cluster: 'a', version: '3.6.18', nodes: { a: { address: '10.0.0.2' } } }\n`
   const [address, peer] = [
     { path: ['nodes', 'a', 'address'], from: '10.0.0.2', to: '10.0.0.9' },
     { path: ['nodes', 'a', 'peer', 'address'], to: '10.0.0.2' },

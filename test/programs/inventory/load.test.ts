@@ -66,7 +66,7 @@ const example = `import { defineInventory } from 'etcd-deploy'
 
 export default defineInventory({
   cluster: 'prod',
-  version: '3.6.17',
+  version: '3.6.18',
   nodes: {                                   // a record: names are unique, edits are exact
     node1: { address: '10.0.0.1' },
     node2: { address: '10.0.0.2' },
@@ -79,7 +79,7 @@ export default defineInventory({
 })
 `
 const small = (cluster: string) =>
-  `export default { cluster: '${cluster}', version: '3.6.17', nodes: { a: { address: '10.0.0.1' } } }\n`
+  `export default { cluster: '${cluster}', version: '3.6.18', nodes: { a: { address: '10.0.0.1' } } }\n`
 
 describe('an inventory without a path', () => {
   test('is found in the current directory or above it, without anything installed there', async () => {
@@ -145,7 +145,7 @@ describe('an inventory with a path', () => {
 import type { Inventory } from 'etcd-deploy'
 import { address } from './lib/site.ts'
 const nodes: Inventory['nodes'] = { node1: { address } }
-export default defineInventory({ cluster: process.env.SITE!, version: '3.6.17', nodes })`,
+export default defineInventory({ cluster: process.env.SITE!, version: '3.6.18', nodes })`,
       'site/lib/site.ts': `export const address: string = '10.0.0.7'`,
     })
     const { cluster, stderr } = await load('site/prod.ts')
@@ -177,7 +177,7 @@ describe('an invalid inventory ends with exit code 2', () => {
     'bad/sibling.ts': `import { a } from './syntax.ts'\nexport default a`,
     'bad/inventory.yaml': `cluster: prod`,
     'bad/lines.ts': `export default {
-  cluster: 'a', version: '3.6.17',
+  cluster: 'a', version: '3.6.18',
   nodes: {
     node1: { address: '10.0.0.1' },
     node2: { address: '10.0.0.2', adress: '10.0.0.3' },
@@ -185,7 +185,7 @@ describe('an invalid inventory ends with exit code 2', () => {
   },
   ssh: { user: 'root', key: './gone' },
 }`,
-    'bad/wrong.ts': `export default { cluster: 'a', verison: '3.6.17', nodes: {} }`,
+    'bad/wrong.ts': `export default { cluster: 'a', verison: '3.6.18', nodes: {} }`,
   }
 
   const refused: [string, RegExp][] = [
@@ -290,7 +290,7 @@ describe('the error for TypeScript that Node cannot run suggests a replacement',
 test('a key that was pasted a second time is named, but not the same key of another object', async () => {
   const inventory = (pasted: string): string => `export default {
   ${pasted}
-  cluster: 'prod', version: '3.6.17', nodes: { one: { address: '10.1.0.1',
+  cluster: 'prod', version: '3.6.18', nodes: { one: { address: '10.1.0.1',
     settings: {} } },
   settings: {},
 }`

@@ -31,7 +31,7 @@ test('the program runs without node_modules', async () => {
   writeFileSync(
     inventory,
     `import { defineInventory } from 'etcd-deploy'
-export default defineInventory({ cluster: 'prod', version: '3.6.17', nodes: { a: { address: '10.0.0.1' } } })\n`,
+export default defineInventory({ cluster: 'prod', version: '3.6.18', nodes: { a: { address: '10.0.0.1' } } })\n`,
   )
   const program = join(installed, 'bin/etcd-deploy.js')
   const { stdout } = await run(process.execPath, [program, 'inventory', '--json', inventory], { cwd: installed })
@@ -45,7 +45,7 @@ if (process.platform === 'linux')
     await once(host.listen(0, '127.0.0.1'), 'listening')
     onTestFinished(() => void host.close())
     const ssh = { port: (host.address() as AddressInfo).port, knownHosts: join(installed, 'known_hosts') }
-    const inventory = { cluster: 'prod', version: '3.6.17', nodes: { a: { address: '127.0.0.1' } }, ssh }
+    const inventory = { cluster: 'prod', version: '3.6.18', nodes: { a: { address: '127.0.0.1' } }, ssh }
     const file = join(installed, `limited.${type}`)
     writeFileSync(file, `export default ${JSON.stringify(inventory)}`)
     const command = [process.execPath, join(installed, 'bin/etcd-deploy.js'), 'exec', '-i', file, 'true']

@@ -16,7 +16,7 @@ const inventory = `import { readFileSync } from 'node:fs'
 import { defineInventory } from 'etcd-deploy'
 const address = readFileSync(process.env.ADDRESS ?? 'address', 'utf8')
 const nodes = await Promise.resolve({ node1: { address } })
-export default defineInventory({ cluster: 'prod', version: '3.6.17', nodes })
+export default defineInventory({ cluster: 'prod', version: '3.6.18', nodes })
 `
 
 test('the types of an installation need no other package than those of Node.js', async () => {

@@ -43,7 +43,7 @@ const fakes = await load<{ FakeCluster: typeof FakeCluster }>('test/unit/cli/fak
 
 const inventory = `export default {
   cluster: 'prod',
-  version: '3.6.17',
+  version: '3.6.18',
   tls: { mode: 'off' },
   binaries: { installed: '/usr/bin' },
   ssh: { timeouts: { start: '1s', command: '2s' } },

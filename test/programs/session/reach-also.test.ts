@@ -23,7 +23,7 @@ test('a command can connect to other addresses than those in the inventory, also
   const moved = await sshServer({ key: hostKey(), address: '127.0.0.9' })
   const inventory = {
     cluster: 'prod',
-    version: '3.6.17',
+    version: '3.6.18',
     nodes: {
       node1: { address: '127.0.0.1', ssh: { port: node1.target.port } },
       node2: { address: '127.0.0.2', ssh: { port: gone.port } },

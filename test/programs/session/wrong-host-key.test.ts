@@ -27,7 +27,7 @@ test.each(['changed', 'revoked'])('a %s host key stops only changes that need th
   const nodes = { node1: await nodeAt('127.0.0.1'), node2: await nodeAt('127.0.0.2') }
   const ssh = { user: 'root', key: [], agent: false, config: false, password: { env: 'SSH_PASSWORD' }, knownHosts }
   const binaries = { installed: '/usr/bin' }
-  writeFileSync(inventory, JSON.stringify({ cluster: 'prod', version: '3.6.17', nodes, ssh, binaries }))
+  writeFileSync(inventory, JSON.stringify({ cluster: 'prod', version: '3.6.18', nodes, ssh, binaries }))
   const exitCodeOf = (command: string, options = {}): Promise<number> =>
     withSession({ command }, { inventory, acceptNewHostKeys: true, json: true, ...options }, async () => 0)
   expect(await exitCodeOf('space --reclaim')).toBe(0)

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 
 import { DeployError } from '#base/errors.ts'
 
-/** As etcdctl 3.6.17 and 3.7.4 print it. */
+/** As etcdctl 3.6.18 and 3.7.5 print it. */
 const warningAbout = (variable: string): string =>
   `{"level":"warn","ts":"2026-12-27T19:59:48.183891Z","caller":"flags/flag.go:94","msg":"unrecognized environment variable","environment-variable":"${variable}"}`
 const shown = (answered: string): string | undefined => new DeployError({ message: 'it failed', answered }).answered

@@ -8,7 +8,7 @@ import { stopClock } from '../../clock.ts'
 import { failure } from './failure.ts'
 import { closedServer, release, serve, serveFiles, sha256, temporaryFolder } from './fakes.ts'
 
-const tarball = release('3.6.17')
+const tarball = release('3.6.18')
 
 async function web(options: { stallMs?: number; signal?: AbortSignal } = {}): Promise<Web> {
   const opened = await openWeb(options.signal ?? new AbortController().signal, options.stallMs)

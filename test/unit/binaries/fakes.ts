@@ -9,7 +9,7 @@ import { gzipSync } from 'node:zlib'
 import { onTestFinished } from 'vitest'
 
 /** A fake program with a valid ELF header and a version, for tests that do not run it. */
-export function elf(machine: number, body = 'body', version = '3.6.17'): Buffer {
+export function elf(machine: number, body = 'body', version = '3.6.18'): Buffer {
   const header = Buffer.alloc(64)
   header.writeUInt32BE(0x7f454c46, 0)
   header[4] = 2

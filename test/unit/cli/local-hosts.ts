@@ -19,7 +19,7 @@ export function inventoryFile(more: Record<string, unknown> = {}): string {
   )
   const ssh = { user: 'deploy', agent: false, key: join(directory, 'key'), config: false }
   writeFileSync(join(directory, 'key'), '')
-  const inventory = { cluster: 'prod', version: '3.6.17', nodes, ssh, binaries: { installed: '/usr/bin' }, ...more }
+  const inventory = { cluster: 'prod', version: '3.6.18', nodes, ssh, binaries: { installed: '/usr/bin' }, ...more }
   writeFileSync(join(directory, 'inventory.mjs'), `export default ${JSON.stringify(inventory)}\n`)
   return join(directory, 'inventory.mjs')
 }

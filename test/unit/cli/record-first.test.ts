@@ -16,7 +16,7 @@ import { FakeCluster } from './fake-cluster.ts'
 
 const inventory = `export default {
   cluster: 'prod',
-  version: '3.6.17',
+  version: '3.6.18',
   tls: { mode: 'off' },
   binaries: { installed: '/usr/bin' },
   nodes: {
@@ -53,13 +53,13 @@ const common = () => ({ inventory: file, json: true, yes: true, snapshot: false 
 test.each([
   ['member replace', (more: object) => memberReplace('node3', { ...common(), with: '10.0.0.9', ...more })],
   ['change-ip', (more: object) => changeIp({ ...common(), node: 'node3', address: '10.0.0.9', ...more })],
-  ['upgrade', (more: object) => upgrade('3.6.18', { ...common(), ...more })],
+  ['upgrade', (more: object) => upgrade('3.6.19', { ...common(), ...more })],
 ])('%s can be cancelled after it was killed right after the edit of the inventory', async (name, run) => {
   const isEdited = (): boolean => readFileSync(file, 'utf8') !== inventory
   const binariesProbe = upgradeProbe(clusterOn(await loadInventory(file, { connects: false }), 'node1')).script.text
   fake.prints = (_, { text }) => {
     if (isEdited()) throw new Error('killed')
-    return text === binariesProbe ? 'installed 3.6.18\n' : undefined
+    return text === binariesProbe ? 'installed 3.6.19\n' : undefined
   }
   await run({}).catch(() => 1)
   expect(isEdited(), stdout).toBe(true)

@@ -35,7 +35,7 @@ test.each([
   ['statsu', 'statsu', 'etcd-deploy status', 'etcd-deploy'],
   ['cert list --help', 'cert', 'etcd-deploy certs', 'etcd-deploy'],
   ['defrag', 'defrag', 'etcd-deploy space', 'etcd-deploy'],
-  ['downgrade 3.5.36', 'downgrade', 'etcd-deploy upgrade', 'etcd-deploy'],
+  ['downgrade 3.5.37', 'downgrade', 'etcd-deploy upgrade', 'etcd-deploy'],
   ['backup run', 'run', 'etcd-deploy backup now', 'etcd-deploy backup'],
   ['backup start', 'start', 'etcd-deploy backup now', 'etcd-deploy backup'],
   ['keys history', 'history', 'etcd-deploy keys log', 'etcd-deploy keys'],

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 
 import { readLogIds } from '#etcd/log-ids.ts'
 
-/** The first bytes of a log that etcd 3.6.17 wrote. */
+/** The first bytes of a log that etcd 3.6.18 wrote. */
 const log = Buffer.from(
   `04000000000000840804100000000000 1f000000000000810801 10d3bbf6f407 1a15 089fe593a2c6a39ba4a701 10c0ec86a28 2b9c2e93d 00
    0e00000000000082080510d5dede910d1a04080010000000`.replaceAll(/\s/g, ''),

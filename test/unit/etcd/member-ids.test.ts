@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 
 import { idsOfNewCluster } from '#etcd/member-ids.ts'
 
-/** The IDs that etcd 3.7.4 derived from this token and these addresses. `member list -w json` prints them in decimal. */
+/** The IDs that etcd 3.7.5 derived from this token and these addresses. `member list -w json` prints them in decimal. */
 test('the IDs of a new cluster are the same as in etcd', () => {
   const urls = ['https://10.213.96.11:2380', 'https://10.213.96.12:2380', 'https://10.213.96.13:2380']
   expect(idsOfNewCluster(urls, '318f360f459bbecbc3384c7ca36385d6')).toEqual({

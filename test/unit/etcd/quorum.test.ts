@@ -107,7 +107,7 @@ describe('adding and removing members', () => {
       fc.property(voters, (all) => {
         const healthy = all.filter((voter) => voter.health === 'healthy').length
         const expected = all.length === 1 ? healthy === 1 : healthy * 2 > all.length + 1
-        expect(mayAdd(all, '3.6.17').kind).toBe(expected ? 'may' : 'refused')
+        expect(mayAdd(all, '3.6.18').kind).toBe(expected ? 'may' : 'refused')
       }),
     )
   })
@@ -124,12 +124,12 @@ describe('adding and removing members', () => {
   })
 
   test('an add is refused with one of three members down, but not with one of four', () => {
-    expect(mayAdd(three('healthy', 'healthy', 'down'), '3.6.17')).toEqual({
+    expect(mayAdd(three('healthy', 'healthy', 'down'), '3.6.18')).toEqual({
       kind: 'refused',
       because: 'quorum-would-be-lost',
       arithmetic: 'a cluster of 4 must have 3 healthy, 2 are (not healthy: node3)',
     })
-    expect(mayAdd(three('healthy', 'healthy', 'healthy', 'down'), '3.6.17').kind).toBe('may')
+    expect(mayAdd(three('healthy', 'healthy', 'healthy', 'down'), '3.6.18').kind).toBe('may')
     expect(mayRemove('node3', three('healthy', 'healthy', 'down')).kind).toBe('may')
   })
 

@@ -36,7 +36,7 @@ describe('values are converted to etcd’s own form', () => {
     ],
     ['auth-token', 'jwt,pub-key=/etc/jwt.pub,sign-method=RS256', 'jwt,pub-key=/etc/jwt.pub,sign-method=RS256'],
   ])('%s: %j', (name, value, desired) => {
-    expect(checkSettings({ [name]: value }, '3.6.17')).toEqual({
+    expect(checkSettings({ [name]: value }, '3.6.18')).toEqual({
       values: { [name]: desired },
       problems: [],
       warnings: [],
@@ -44,7 +44,7 @@ describe('values are converted to etcd’s own form', () => {
   })
 
   test('an undefined setting counts as missing, so that settings can be conditional', () => {
-    expect(checkSettings({ 'pre-vote': undefined }, '3.6.17').values).toEqual({})
+    expect(checkSettings({ 'pre-vote': undefined }, '3.6.18').values).toEqual({})
   })
 })
 
@@ -76,7 +76,7 @@ describe('the error for an invalid value shows the expected form', () => {
     ['listen-metrics-urls', 'http://127.0.0.1', /URLs such as/],
     ['cors', ['https://a.example'], /port included, not 'https:\/\/a.example'/],
     ['cors', ['a.example:443'], /port included/],
-    ['v2-deprecation', 'not-yet', /etcd 3.6.17 no longer accepts not-yet/],
+    ['v2-deprecation', 'not-yet', /etcd 3.6.18 no longer accepts not-yet/],
     ['cors', [], /empty/],
     ['distributed-tracing-address', '', /empty/],
     ['distributed-tracing-address', 'a\nETCD_FORCE_NEW_CLUSTER=true', /line break/],
@@ -89,7 +89,7 @@ describe('the error for an invalid value shows the expected form', () => {
     ['cipher-suites', ['TLS_AES_128'], /no cipher suite TLS_AES_128/],
     ['log-rotation-config-json', '{maxsize: 1}', /JSON object/],
   ])('%s: %j', (name, value, message) => {
-    const { problems } = checkSettings({ [name]: value }, '3.6.17')
+    const { problems } = checkSettings({ [name]: value }, '3.6.18')
     expect(problems).toMatchObject([{ path: name, message: expect.stringMatching(message) }])
   })
 
@@ -107,12 +107,12 @@ describe('the error for an invalid value shows the expected form', () => {
   })
 
   test('the error for a typo suggests the correct word', () => {
-    expect(checkSettings({ 'log-level': 'debg' }, '3.6.17').problems[0]?.next).toBe("did you mean 'debug'?")
-    expect(checkSettings({ 'feature-gates': { LeaseCheckpont: true } }, '3.6.17').problems[0]?.next).toContain(
+    expect(checkSettings({ 'log-level': 'debg' }, '3.6.18').problems[0]?.next).toBe("did you mean 'debug'?")
+    expect(checkSettings({ 'feature-gates': { LeaseCheckpont: true } }, '3.6.18').problems[0]?.next).toContain(
       'LeaseCheckpoint',
     )
     const suite = 'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA25'
-    expect(checkSettings({ 'cipher-suites': suite }, '3.6.17').problems[0]?.next).toContain(`${suite}6`)
+    expect(checkSettings({ 'cipher-suites': suite }, '3.6.18').problems[0]?.next).toContain(`${suite}6`)
   })
 })
 
@@ -124,7 +124,7 @@ describe('invalid names', () => {
     ['--election-timeout', 'election-timeout'],
     ['data-dirs', 'data-dir'],
   ])('the error for %s suggests %s', (typed, meant) => {
-    expect(checkSettings({ [typed]: 1 }, '3.6.17').problems).toEqual([
+    expect(checkSettings({ [typed]: 1 }, '3.6.18').problems).toEqual([
       { path: typed, message: 'is not a flag of etcd', next: `did you mean '${meant}'?` },
     ])
   })
@@ -132,7 +132,7 @@ describe('invalid names', () => {
   test('properties that every object has are not flags', () => {
     for (const name of ['constructor', 'toString', '__proto__']) {
       const settings = Object.fromEntries([[name, 'x']])
-      expect(checkSettings(settings, '3.6.17').problems).toMatchObject([
+      expect(checkSettings(settings, '3.6.18').problems).toMatchObject([
         { path: name, message: 'is not a flag of etcd' },
       ])
     }
@@ -149,7 +149,7 @@ describe('invalid names', () => {
     ['name', 'nodes'],
     ['config-file', 'settings'],
   ])('the error for %s names the key %s', (name, place) => {
-    expect(checkSettings({ [name]: 'x' }, '3.6.17').problems).toMatchObject([
+    expect(checkSettings({ [name]: 'x' }, '3.6.18').problems).toMatchObject([
       { path: name, message: 'is set by etcd-deploy itself', next: expect.stringContaining(place) },
     ])
   })
@@ -173,7 +173,7 @@ describe('invalid names', () => {
       ['addresses (0.0.0.0 for all) and one port'],
     ],
   ])('the error for several URLs in %s says what to do instead: %j', (name, value, parts) => {
-    const [problem] = checkSettings({ [name]: value }, '3.6.17').problems
+    const [problem] = checkSettings({ [name]: value }, '3.6.18').problems
     for (const part of parts) expect(problem?.next).toContain(part)
   })
 
@@ -187,7 +187,7 @@ describe('invalid names', () => {
     ['proxy', /without data/],
     ['proxy-dial-timeout', /without data/],
   ])('%s is rejected with the reason, in every version', (name, reason) => {
-    for (const version of ['3.3.25', '3.7.4']) {
+    for (const version of ['3.3.25', '3.7.5']) {
       expect(checkSettings({ [name]: true }, version).problems).toMatchObject([
         { message: expect.stringMatching(reason) },
       ])
@@ -198,8 +198,8 @@ describe('invalid names', () => {
 describe('names of other versions', () => {
   test.each([
     ['corrupt-check-time', '1h', '3.5.30', "in this version it is 'experimental-corrupt-check-time'"],
-    ['experimental-corrupt-check-time', '1h', '3.7.4', "in this version it is 'corrupt-check-time'"],
-    ['experimental-initial-corrupt-check', true, '3.7.4', "set 'feature-gates': { InitialCorruptCheck: true }"],
+    ['experimental-corrupt-check-time', '1h', '3.7.5', "in this version it is 'corrupt-check-time'"],
+    ['experimental-initial-corrupt-check', true, '3.7.5', "set 'feature-gates': { InitialCorruptCheck: true }"],
     [
       'experimental-backend-bbolt-freelist-type',
       'map',
@@ -212,10 +212,10 @@ describe('names of other versions', () => {
       '3.4.23',
       "in this version it is 'experimental-backend-bbolt-freelist-type'",
     ],
-    ['log-output', 'stderr', '3.6.17', "in this version it is 'log-outputs'"],
+    ['log-output', 'stderr', '3.6.18', "in this version it is 'log-outputs'"],
     ['log-outputs', ['stderr'], '3.3.25', "in this version it is 'log-output'"],
     ['debug', true, '3.5.30', "set `'log-level': 'debug'` instead"],
-    ['enable-v2', true, '3.6.17', 'the v2 API was removed; its clients must use v3'],
+    ['enable-v2', true, '3.6.18', 'the v2 API was removed; its clients must use v3'],
   ])('%s: %j in %s: %s', (name, value, version, next) => {
     expect(checkSettings({ [name]: value }, version).problems).toMatchObject([
       { path: name, message: expect.stringContaining(version), next },
@@ -243,17 +243,17 @@ describe('names of other versions', () => {
 
   test('a setting must not have both its old and its new name', () => {
     const both = { 'corrupt-check-time': '1h', 'experimental-corrupt-check-time': '1h' }
-    expect(checkSettings(both, '3.6.17').problems).toMatchObject([{ path: 'experimental-corrupt-check-time' }])
+    expect(checkSettings(both, '3.6.18').problems).toMatchObject([{ path: 'experimental-corrupt-check-time' }])
     const gate = { 'feature-gates': { InitialCorruptCheck: false }, 'experimental-initial-corrupt-check': true }
-    expect(checkSettings(gate, '3.6.17').problems).toMatchObject([{ path: 'experimental-initial-corrupt-check' }])
+    expect(checkSettings(gate, '3.6.18').problems).toMatchObject([{ path: 'experimental-initial-corrupt-check' }])
     const other = { 'feature-gates': { LeaseCheckpoint: true }, 'experimental-initial-corrupt-check': true }
-    expect(checkSettings(other, '3.6.17').problems).toEqual([])
+    expect(checkSettings(other, '3.6.18').problems).toEqual([])
   })
 
   test('an old name that 3.6 still accepts causes a warning with the new name', () => {
     const { warnings } = checkSettings(
       { 'experimental-corrupt-check-time': '1h', 'experimental-initial-corrupt-check': true },
-      '3.6.17',
+      '3.6.18',
     )
     expect(warnings).toEqual([
       'experimental-corrupt-check-time is now corrupt-check-time',
@@ -280,7 +280,7 @@ describe('combinations of settings', () => {
     [{ 'enable-log-rotation': true, 'log-outputs': ['/a', '/b'] }, 'enable-log-rotation'],
     [{ 'peer-cert-allowed-cn': 'a', 'peer-cert-allowed-hostname': 'b' }, 'peer-cert-allowed-hostname'],
   ])('%j is rejected', (settings, path) => {
-    expect(checkSettings(settings, '3.6.17').problems.map((problem) => problem.path)).toEqual([path])
+    expect(checkSettings(settings, '3.6.18').problems.map((problem) => problem.path)).toEqual([path])
   })
 
   test.each([
@@ -294,7 +294,7 @@ describe('combinations of settings', () => {
     [{ 'log-outputs': ['stderr', '/var/log/etcd.log'] }],
     [{ 'enable-log-rotation': true, 'log-outputs': ['/var/log/etcd.log'] }],
   ])('%j is accepted', (settings) => {
-    expect(checkSettings(settings, '3.6.17').problems).toEqual([])
+    expect(checkSettings(settings, '3.6.18').problems).toEqual([])
   })
 
   test('3.4 can log to a file with zap, the default of etcd-deploy, but not with capnslog', () => {
@@ -309,11 +309,11 @@ describe('combinations of settings', () => {
 
 describe('warnings', () => {
   test.each([
-    [{ 'quota-backend-bytes': '9GiB' }, '3.6.17', /above 8 GiB/],
-    [{ 'strict-reconfig-check': false }, '3.6.17', /lose quorum/],
+    [{ 'quota-backend-bytes': '9GiB' }, '3.6.18', /above 8 GiB/],
+    [{ 'strict-reconfig-check': false }, '3.6.18', /lose quorum/],
     [{ 'enable-v2': true }, '3.5.30', /3.6 panics/],
-    [{ 'max-snapshots': 3 }, '3.6.17', /deprecated/],
-    [{ 'v2-deprecation': 'write-only' }, '3.6.17', /deprecated/],
+    [{ 'max-snapshots': 3 }, '3.6.18', /deprecated/],
+    [{ 'v2-deprecation': 'write-only' }, '3.6.18', /deprecated/],
   ])('%j in %s causes a warning', (settings, version, warning) => {
     const checked = checkSettings(settings, version)
     expect(checked.problems).toEqual([])
@@ -329,14 +329,14 @@ describe('warnings', () => {
 test('the order of settings in the inventory does not matter', () => {
   const settings = { 'snapshot-count': 1, 'heartbeat-interval': 100, 'pre-vote': true }
   const reversed = Object.fromEntries(Object.entries(settings).toReversed())
-  expect(JSON.stringify(checkSettings(settings, '3.6.17').values)).toBe(
-    JSON.stringify(checkSettings(reversed, '3.6.17').values),
+  expect(JSON.stringify(checkSettings(settings, '3.6.18').values)).toBe(
+    JSON.stringify(checkSettings(reversed, '3.6.18').values),
   )
 })
 
 test('each setting has a value or a problem, and never causes an exception', () => {
   const name = fc.oneof(fc.constantFrom(...Object.keys(flags)), fc.string())
-  const version = fc.constantFrom('3.3.25', '3.4.23', '3.5.16', '3.6.17', '3.7.4', '3.9.0')
+  const version = fc.constantFrom('3.3.25', '3.4.23', '3.5.16', '3.6.18', '3.7.5', '3.9.0')
   fc.assert(
     fc.property(fc.dictionary(name, fc.anything()), version, (settings, at) => {
       const { values, problems } = checkSettings(settings, at)
@@ -367,7 +367,7 @@ test('the type contains exactly the flags that can be set, with the types of the
   }
   // @ts-expect-error set by etcd-deploy itself
   const owned: Settings = { 'data-dir': '/var/lib/etcd' }
-  expect(checkSettings({ ...settings, ...owned }, '3.6.17').problems.map((problem) => problem.path)).toEqual([
+  expect(checkSettings({ ...settings, ...owned }, '3.6.18').problems.map((problem) => problem.path)).toEqual([
     'data-dir',
     'election-timeout',
     'log-level',

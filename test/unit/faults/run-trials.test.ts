@@ -57,11 +57,11 @@ test('a trial for which no time is left does not run, and does not pass', async 
 })
 
 test('the page shows kills, other faults and failures', async () => {
-  const page = pageText(await runTrials(trials, twoLabs(failures)), ['etcd 3.7.4'])
+  const page = pageText(await runTrials(trials, twoLabs(failures)), ['etcd 3.7.5'])
   expect(page).toContain('**2 trials passed and 1 did not, with 4 kills.**')
   expect(page).toContain('- Killed: `down`, `restart`\n- Other faults: frozen\n')
   expect(page).toContain('- **Failed:** down (kill)\n')
-  expect(page).toContain('- etcd 3.7.4\n')
+  expect(page).toContain('- etcd 3.7.5\n')
 })
 
 test('each result is saved, and a resumed run counts the kills of the trials that it leaves out', async () => {

@@ -8,7 +8,7 @@ import { resolved } from './samples.ts'
 /** An inventory with every key, so that random changes test every rule. */
 const whole = {
   cluster: 'prod',
-  version: '3.6.17',
+  version: '3.6.18',
   nodes: {
     node1: { address: '10.0.0.1', sans: ['a.example.com'], settings: { 'heartbeat-interval': 50 } },
     node2: {

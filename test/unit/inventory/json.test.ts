@@ -81,13 +81,13 @@ test('commands print their edits instead of making them', async () => {
     emit: (event: RunEvent) => void events.push(event),
     ask: { confirm: never, typed: never, text: never, secret: never },
   }
-  const edits = [{ path: ['version'], from: '3.6.17', to: '3.7.4' }]
+  const edits = [{ path: ['version'], from: '3.6.18', to: '3.7.5' }]
   expect(await editInventoryFile(session, edits)).toEqual({ kind: 'computed' })
   expect(events).toEqual([
     {
       type: 'warning',
       message: `${file} was not edited: the program that generates it would undo the edit; change its input`,
-      next: [`set version: '3.7.4' (now '3.6.17')`],
+      next: [`set version: '3.7.5' (now '3.6.18')`],
     },
   ])
   expect(readFileSync(file, 'utf8')).toBe(before)

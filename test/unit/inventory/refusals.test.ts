@@ -6,7 +6,7 @@ const node = (parts: Record<string, unknown>) => withNode({ address: '10.0.0.2',
 
 describe('unknown keys', () => {
   test.each<[string, unknown, string]>([
-    ['at the top level', minimal({ verison: '3.6.17' }), 'verison: unknown key; did you mean version?'],
+    ['at the top level', minimal({ verison: '3.6.18' }), 'verison: unknown key; did you mean version?'],
     ['deep in a node', node({ ssh: { prot: 22 } }), 'nodes.node2.ssh.prot: unknown key; did you mean port?'],
     ['in a node', node({ adress: '10.0.0.9' }), 'nodes.node2.adress: unknown key; did you mean address?'],
     ['in tls', minimal({ tls: { leafdays: 30 } }), 'tls.leafdays: unknown key; did you mean leafDays?'],
@@ -626,7 +626,7 @@ describe('settings', () => {
       /^settings\.data-dir: is set by etcd-deploy itself; .*paths/,
     ],
     ['a dangerous flag', { 'unsafe-no-fsync': true }, /^settings\.unsafe-no-fsync: is refused: /],
-    ['a flag that this version no longer has', { 'enable-v2': true }, /^settings\.enable-v2: is not in etcd 3\.6\.17/],
+    ['a flag that this version no longer has', { 'enable-v2': true }, /^settings\.enable-v2: is not in etcd 3\.6\.18/],
     [
       'an election timeout that is too short',
       { 'heartbeat-interval': 300 },
@@ -682,7 +682,7 @@ test('reports all problems at once, also those between values', () => {
     node3: { adress: '10.0.0.3' },
   }
   const settings = { 'data-dir': '/data' }
-  expect(refusals({ cluster: 'prod', version: '3.6.17', nodes, settings, tls: { mode: 'on' } })).toEqual([
+  expect(refusals({ cluster: 'prod', version: '3.6.18', nodes, settings, tls: { mode: 'on' } })).toEqual([
     'nodes.node1.ssh.prot: unknown key; did you mean port?',
     'nodes.node3.adress: unknown key; did you mean address?',
     'tls.mode: "on" is not one of mutual, server, off; did you mean off?',

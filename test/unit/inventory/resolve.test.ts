@@ -20,7 +20,7 @@ test('the smallest inventory gets every default', () => {
   const cluster = resolved(minimal())
   expect(cluster).toMatchObject({
     name: 'prod',
-    version: '3.6.17',
+    version: '3.6.18',
     binaries: { kind: 'official' },
     tls: {
       mode: 'mutual',

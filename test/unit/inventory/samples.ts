@@ -10,7 +10,7 @@ type Parts = Record<string, unknown>
 /** The smallest inventory with three members. */
 export function minimal(parts: Parts = {}): Parts {
   const nodes = { node1: { address: '10.0.0.1' }, node2: { address: '10.0.0.2' }, node3: { address: '10.0.0.3' } }
-  return { cluster: 'prod', version: '3.6.17', nodes, ...parts }
+  return { cluster: 'prod', version: '3.6.18', nodes, ...parts }
 }
 
 /** `minimal` with another `node2`. */

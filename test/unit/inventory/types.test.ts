@@ -42,7 +42,7 @@ test('no key of a converted section is forgotten', () => {
 })
 
 test('the compiler rejects the same mistakes as the loader', () => {
-  const rest = { cluster: 'a', version: '3.6.17', nodes: {} }
+  const rest = { cluster: 'a', version: '3.6.18', nodes: {} }
   // @ts-expect-error a mistyped key
   defineInventory({ ...rest, nodes: { node1: { adress: '10.0.0.1' } } })
   // @ts-expect-error a literal secret

@@ -7,7 +7,7 @@ const data: Data = {
   writes: Object.entries(revisions).map(([key, revision]) => ({ key, revision })),
   dropped: [],
   leases: Object.values(revisions).map((revision, id) => ({ id, revision })),
-  snapshots: Object.entries(revisions).map(([file, revision]) => ({ file, revision, version: '3.6.17' })),
+  snapshots: Object.entries(revisions).map(([file, revision]) => ({ file, revision, version: '3.6.18' })),
 }
 const restore = { revision: 10, isExact: true }
 

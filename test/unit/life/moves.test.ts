@@ -8,7 +8,7 @@ import { drawStep, tallyText, type Step, type Success } from '../../life/step.ts
 
 const played = moves.flatMap(({ commands }) => Object.keys(commands))
 const model: Model = {
-  inventory: { cluster: 'test', version: '3.6.17', nodes: { node1: {}, node2: {}, node3: {} } },
+  inventory: { cluster: 'test', version: '3.6.18', nodes: { node1: {}, node2: {}, node3: {} } },
   secrets: secretsOf(0),
   replacedPasswords: [],
   revoked: [],

@@ -31,7 +31,7 @@ export function endpoint(name: string, parts: Partial<EndpointStatus> = {}): End
     endpoint: 'http://127.0.0.1:2379',
     clusterId: 'cc',
     memberId: ids[name] ?? '',
-    version: '3.6.17',
+    version: '3.6.18',
     leader: 'a1',
     isLearner: false,
     revision: 7n,

@@ -40,7 +40,7 @@ test('init keeps a relative path right if the inventory is behind a link, as in 
   const options = {
     inventory,
     cluster: 'prod',
-    etcd: '3.6.17',
+    etcd: '3.6.18',
     nodes: '10.0.0.1',
     sshKey: relative('.', key),
     try: false,

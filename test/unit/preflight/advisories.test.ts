@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
 import { advisoriesOf } from '#preflight/releases/advisories.ts'
-import { chosenReleaseProblems, releaseProblems } from '#preflight/releases/problems.ts'
+import { releaseProblems } from '#preflight/releases/problems.ts'
 import { cluster, etcd, host } from '../observe/samples.ts'
 
 test.each([
@@ -38,7 +38,7 @@ test('a running release causes one warning with the release that fixes all its b
   const hosts = new Map(
     of.nodes.map(({ name }) => [name, host(of, name, { etcd: etcd(of, name, {}, { version: '3.6.3' }) })]),
   )
-  const problems = releaseProblems('3.6.17', { hosts })
+  const problems = releaseProblems('3.6.18', { hosts })
   expect(problems).toMatchObject([{ warning: true, error: { message: expect.stringContaining('3.6.3') } }])
   expect(problems[0]?.error.next.at(-1)).toContain('etcd-deploy upgrade 3.6.18')
 })
@@ -47,7 +47,7 @@ test.each([
   ['3.5.36', '3.5.37'],
   ['3.6.17', '3.6.18'],
   ['3.7.4', '3.7.5'],
-])('%s causes a warning only when it is chosen, and %s never', (version, fixed) => {
-  expect(chosenReleaseProblems(version)[0]?.error.next.at(-1)).toBe(`use ${fixed} or newer`)
-  expect([...releaseProblems(version), ...chosenReleaseProblems(fixed)]).toEqual([])
+])('%s causes a warning, and %s none', (version, fixed) => {
+  expect(releaseProblems(version)[0]?.error.next.at(-1)).toContain(`use ${fixed} or newer`)
+  expect(releaseProblems(fixed)).toEqual([])
 })

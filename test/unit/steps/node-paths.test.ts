@@ -40,7 +40,7 @@ const deployed = all((name) =>
   host(of, name, {
     files: new Map([`/data/${name}/member`, `/data/${name}/member/snap`].map((path) => [path, folder])),
     walEntries: ['member'],
-    upgrade: { snapshotIndex: 0n, waiting: '3.6.17', installed: '3.6.17', freeKiB: Infinity },
+    upgrade: { snapshotIndex: 0n, waiting: '3.6.18', installed: '3.6.18', freeKiB: Infinity },
   }),
 )
 const withoutNode3 = all((name) => ({

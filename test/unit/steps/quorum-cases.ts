@@ -55,8 +55,8 @@ export const cases: Record<string, (mixture: Mixture) => Case> = {
   'rotate-certs --ca': plain(rotateCa, { tls: { mode: 'mutual' } }),
   start: plain(start),
   upgrade: (mixture) => {
-    const { inventory, from, playbook } = plain(upgrade({ past: 1000n }), { version: '3.7.4' })(mixture)
-    const asked = { snapshotIndex: 0n, waiting: '3.7.4', installed: '3.6.17', freeKiB: Infinity }
+    const { inventory, from, playbook } = plain(upgrade({ past: 1000n }), { version: '3.7.5' })(mixture)
+    const asked = { snapshotIndex: 0n, waiting: '3.7.5', installed: '3.6.18', freeKiB: Infinity }
     const hosts = [...from.hosts].map(([name, on]): [string, ObservedHost] => [
       name,
       on.kind === 'reached' ? { ...on, upgrade: asked } : on,

@@ -21,7 +21,7 @@ describe('from any state of 1 to 9 members, every wave that is not refused keeps
   })
 
   test.each([
-    ['member add', adds('3.6.17')],
+    ['member add', adds('3.6.18')],
     ['member replace', replaces],
     ['member remove', removes],
   ])('%s', (_, caseOf) => {

@@ -47,8 +47,8 @@ const records: [name: string, args: object, command: string][] = [
   [rotation.name, rotation.args, 'rotate-certs --ca'],
   [rotation.name, { from: 1, direction: 'back' }, 'rotate-certs --ca --abort'],
   ['tls enable', { mode: 'server' }, 'tls enable --mode server'],
-  ['upgrade', { from: '3.5.33', to: '3.6.17', past: '18446744073709551615' }, 'upgrade 3.6.17'],
-  ['upgrade', { from: '3.6.17', to: '3.5.33', downgrade: 'begun' }, 'upgrade 3.5.33'],
+  ['upgrade', { from: '3.5.33', to: '3.6.18', past: '18446744073709551615' }, 'upgrade 3.6.18'],
+  ['upgrade', { from: '3.6.18', to: '3.5.33', downgrade: 'begun' }, 'upgrade 3.5.33'],
   ['snapshot restore', { sha256, members }, 'snapshot restore FILE'],
   [
     'snapshot restore --replace',

@@ -51,7 +51,7 @@ afterEach(() => {
 
 function inventoryWith(name: string, keys: object): Promise<Cluster> {
   const nodes = Object.fromEntries([1, 2, 3].map((n) => [`node${n}`, { address: `10.0.0.${n}` }]))
-  const inventory = { cluster: 'prod', version: '3.6.17', binaries: { installed: '/usr/bin' }, nodes, ...keys }
+  const inventory = { cluster: 'prod', version: '3.6.18', binaries: { installed: '/usr/bin' }, nodes, ...keys }
   writeFileSync(join(folder, `${name}.json`), JSON.stringify(inventory))
   return loadInventory(join(folder, `${name}.json`), { connects: false })
 }
@@ -175,19 +175,19 @@ describe('tls enable --continue', () => {
 })
 
 test.each([
-  ['the inventory has the release', '3.6.18', '3.6.18', ['node1'], true],
-  ['the inventory has another one', '3.6.18', '3.6.17', undefined, false],
+  ['the inventory has the release', '3.6.19', '3.6.19', ['node1'], true],
+  ['the inventory has another one', '3.6.19', '3.6.18', undefined, false],
   ['most hosts claim the older release of the inventory', '3.6.1', '3.6.1', undefined, true],
   ['one host claims the older release of the inventory', '3.6.1', '3.6.1', ['node1'], false],
 ])('upgrade without a release if %s', async (_, to, version, hosts, resumes) => {
-  claim({ name: 'upgrade', args: { from: '3.6.17', to } }, hosts)
+  claim({ name: 'upgrade', args: { from: '3.6.18', to } }, hosts)
   const own = await resumed((options) => upgrade(undefined, options), { version })
-  expect(own).toEqual(resumes ? expect.objectContaining({ args: { from: '3.6.17', to } }) : 'refused')
+  expect(own).toEqual(resumes ? expect.objectContaining({ args: { from: '3.6.18', to } }) : 'refused')
 })
 
 test('one host cannot downgrade members that are stopped', async () => {
   for (const host of fake.hosts.values()) host.runs = false
-  claim({ name: 'upgrade', args: { from: '3.6.17', to: '3.6.1' } }, ['node1'])
+  claim({ name: 'upgrade', args: { from: '3.6.18', to: '3.6.1' } }, ['node1'])
   expect(await resumed((options) => upgrade(undefined, options), { version: '3.6.1' })).toBe('refused')
 })
 

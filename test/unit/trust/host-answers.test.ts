@@ -47,7 +47,7 @@ const header = { cluster_id: 1, member_id: 2 }
 const member = (parts: object) =>
   parseMemberList(JSON.stringify({ header, members: [{ ID: 2, ...parts }] }))?.members[0]
 const endpoint = (parts: object) =>
-  parseEndpointStatus(JSON.stringify([{ Endpoint: '', Status: { header, version: '3.6.17', ...parts } }]))
+  parseEndpointStatus(JSON.stringify([{ Endpoint: '', Status: { header, version: '3.6.18', ...parts } }]))
 const found = (facts: string) => readProcesses(`process 1\n${facts}\n`)[0]
 const unit = (text: string): ReachedHost =>
   withFile(
@@ -80,8 +80,8 @@ const answers: Answer[] = [
   ['the version of a member, for upgrade', 'word', '3.7.0-rc.1', (version) => endpoint({ version })?.version],
   ['its storage version', 'word', '3.6.0', (storageVersion) => endpoint({ storageVersion })?.storageVersion],
   ['its downgrade', 'word', '3.5.0', (targetVersion) => endpoint({ downgradeInfo: { targetVersion } })?.downgradeTo],
-  ['the version of pushed binaries', 'word', '3.6.17', (text) => pushedVersion(of, withFile(at.binarySums, `# etcd ${text}`))],
-  ['the version of the installed binary', 'word', '3.6.17', (text) => readUpgrade(output(`installed ${text}`)).installed],
+  ['the version of pushed binaries', 'word', '3.6.18', (text) => pushedVersion(of, withFile(at.binarySums, `# etcd ${text}`))],
+  ['the version of the installed binary', 'word', '3.6.18', (text) => readUpgrade(output(`installed ${text}`)).installed],
   ['the ID of the cluster, for pki/ and file names', 'word', 'c0ffee', (clusterId) => readFormed(JSON.stringify({ clusterId })).clusterId],
   ['its token, for the settings of other members', 'word', 'c0ffee', (token) => readFormed(JSON.stringify({ token })).token],
   ['a host name, for certificates', 'word', 'a.example', (text) => probed('names', text)?.hostNames],
@@ -116,7 +116,7 @@ test.each<[string, object, (text: string) => unknown]>([
   ['the member list', { header, members: [{ ID: 2, name: 'a', peerURLs: ['http://a:1'] }] }, parseMemberList],
   [
     'the status',
-    [{ Endpoint: '', Status: { header, version: '3.6.17' } }],
+    [{ Endpoint: '', Status: { header, version: '3.6.18' } }],
     (text) => parseEndpointStatus(text)?.version,
   ],
   ['the record of the cluster', { cluster: 'prod', clusterId: 'cc', token: 't', formedAt: time }, readFormed],

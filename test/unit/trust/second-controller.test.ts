@@ -26,7 +26,7 @@ import { marker } from './planted.ts'
 const entry = (n: number): string => `    node${n}: { address: '10.0.0.${n}' },\n`
 const inventory = (nodes: number[], tls = 'off'): string => `export default {
   cluster: 'prod',
-  version: '3.6.17',
+  version: '3.6.18',
   tls: { mode: '${tls}' },
   binaries: { installed: '/usr/bin' },
   nodes: {
@@ -98,10 +98,10 @@ test.each([
   ['status', () => status({ inventory: file })],
   ['plan', () => plan({ inventory: file })],
 ])('%s shows the record of a host as its claim, with a command that it has built itself', async (_, run) => {
-  plant('upgrade', { from: '3.6.16', to: '3.6.17' })
+  plant('upgrade', { from: '3.6.16', to: '3.6.18' })
   await run()
   expect(printed).not.toContain(marker)
-  expect(printed).toMatch(/claimed by node1[^]*finish it: etcd-deploy upgrade 3\.6\.17\n/)
+  expect(printed).toMatch(/claimed by node1[^]*finish it: etcd-deploy upgrade 3\.6\.18\n/)
 })
 
 test.each([
@@ -168,7 +168,7 @@ test.each([
 })
 
 test.each<[string, string, () => object, () => Promise<number>]>([
-  ['upgrade', 'no version', () => ({ from: '3.6.17', to: '3.6.1' }), () => upgrade(undefined, yes())],
+  ['upgrade', 'no version', () => ({ from: '3.6.18', to: '3.6.1' }), () => upgrade(undefined, yes())],
   [
     'change-ip',
     'no address, although the inventory has it',
@@ -211,7 +211,7 @@ test.each<[string, string, () => object, () => Promise<number>]>([
   plant(name, args())
   expect([await run(), fake.done], printed).toEqual([3, []])
   expect(printed).toContain('"code":"operation-claimed"')
-  expect(readFileSync(file, 'utf8')).toContain("version: '3.6.17'")
+  expect(readFileSync(file, 'utf8')).toContain("version: '3.6.18'")
   expect(existsSync(localRecord())).toBe(false)
 })
 

@@ -28,7 +28,7 @@ export function withBinaries(raw: Raw, binaries: unknown): Raw {
  */
 export const standIn = {
   cluster: 'found',
-  version: '3.6.17',
+  version: '3.6.18',
   nodes: { node1: { address: '192.0.2.1' } },
   service: { name: 'etcd-found' },
 }

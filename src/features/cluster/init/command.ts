@@ -8,7 +8,7 @@ import { offeredState, stateAdvice } from '#editing/offer-state.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { examineInventory, refusal } from '#inventory/resolve.ts'
 import { sourceText } from '#inventory/source/print.ts'
-import { chosenReleaseProblems } from '#preflight/releases/problems.ts'
+import { releaseProblems } from '#preflight/releases/problems.ts'
 import { withDialog } from '#session/dialog.ts'
 import { toExitCode } from '#session/print-error.ts'
 import { wordFailure } from '#session/print-error.ts'
@@ -41,8 +41,7 @@ export function init(options: InitOptions, version: string): Promise<ExitCode> {
       if (found.kind === 'wrong') throw refusal(file, found.problems, () => undefined)
       const { cluster } = found
       for (const warning of cluster.warnings) print(`! ${warning}`)
-      for (const { error } of chosenReleaseProblems(cluster.version))
-        [`! ${error.message}`, ...error.next].forEach(print)
+      for (const { error } of releaseProblems(cluster.version)) [`! ${error.message}`, ...error.next].forEach(print)
       const trying = { options, ask, reveal, signal, print }
       const hosts = options.try === false ? undefined : await testHosts(cluster, trying, isAttended)
       await createInventory(file, inventoryText(raw), cluster)

@@ -35,7 +35,7 @@ export interface FoundStates {
 export async function findStates(takeover: Takeover, address: string, sudo: string | undefined): Promise<FoundStates> {
   const { host, port } = parseJump(address)
   const login = await loginOf(takeover, address, sudo)
-  const only = { cluster: 'found', version: '3.6.17', nodes: { host: { address: host } } }
+  const only = { cluster: 'found', version: '3.6.18', nodes: { host: { address: host } } }
   const { first, clusterId } = await firstState(
     takeover,
     host,
@@ -160,7 +160,7 @@ async function loginOf({ options }: Takeover, address: string, sudo: string | un
     return found.kind === 'wrong' ? found.problems : []
   }
   const context = { file: place(), ask: undefined, problemsOf, print: () => {} }
-  const raw = await answersOf({ ...given, cluster: 'found', etcd: '3.6.17', nodes: host }, context)
+  const raw = await answersOf({ ...given, cluster: 'found', etcd: '3.6.18', nodes: host }, context)
   return (raw['ssh'] ?? {}) as Raw
 }
 

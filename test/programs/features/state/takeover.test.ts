@@ -12,7 +12,7 @@ export default { cluster: 'prod', version, nodes: ${nodes}, ssh: { user: 'ana' }
 `
   const imported = {
     'common.ts': "export { version } from './version.ts'\n",
-    'version.ts': "export const version = '3.6.17'\n",
+    'version.ts': "export const version = '3.6.18'\n",
   }
   const literal = main("{ node1: { address: '192.0.2.1' } }")
 

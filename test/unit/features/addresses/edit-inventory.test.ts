@@ -27,7 +27,7 @@ async function edited(node2: string, more: Partial<Node> = {}) {
   const text = `const { old } = { old: '10.0.0.2' }
 export default {
   cluster: 'prod',
-  version: '3.6.17',
+  version: '3.6.18',
   nodes: { node1: { address: '10.0.0.1' }, node2: ${node2} },
 }
 `

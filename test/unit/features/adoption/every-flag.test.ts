@@ -71,7 +71,7 @@ const subjects: [RegExp, RegExp][] = [
   [/^config-file$/, /configuration file/],
 ]
 
-test.each(isLongRun ? ['3.3.25', '3.4.23', '3.4.45', '3.5.16', '3.5.30', '3.6.17', '3.7.4'] : ['3.6.17'])(
+test.each(isLongRun ? ['3.3.25', '3.4.23', '3.4.45', '3.5.16', '3.5.30', '3.6.18', '3.7.5'] : ['3.6.18'])(
   'each setting of etcd %s is kept or reported',
   async (version) => {
     const table = [

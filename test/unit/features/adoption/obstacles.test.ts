@@ -28,11 +28,11 @@ test.each<[RegExp, SurveyedMember]>([
 })
 
 test('members of two releases must finish their upgrade first', () => {
-  expect(messages(survey(found(1), found(2, {}, { version: '3.6.17' })))).toEqual(['the members run 3.5.21 and 3.6.17'])
+  expect(messages(survey(found(1), found(2, {}, { version: '3.6.18' })))).toEqual(['the members run 3.5.21 and 3.6.18'])
 })
 
 test('keys of the v2 API prevent etcd 3.6 from starting, but not 3.5', () => {
-  const [old, current] = [survey(found(1)), survey(found(1, {}, { version: '3.6.17' }))]
+  const [old, current] = [survey(found(1)), survey(found(1, {}, { version: '3.6.18' }))]
   expect(messages({ ...old, v2Keys: ['/a'] })).toEqual([])
   expect(messages({ ...current, v2Keys: ['/a'] })).toHaveLength(1)
 })

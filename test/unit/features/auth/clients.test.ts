@@ -54,7 +54,7 @@ test.each([
   ['etcdctl', 'export ETCDCTL_USER=db\n# '],
 ] as const)('the settings of %s have the user and the placeholder', (program, text) => {
   expect(
-    clientSettings(program, { endpoints: ['http://a:2379'], user: 'db', password: 'PASSWORD' }, '3.6.17'),
+    clientSettings(program, { endpoints: ['http://a:2379'], user: 'db', password: 'PASSWORD' }, '3.6.18'),
   ).toContain(text)
 })
 
@@ -65,12 +65,12 @@ test('a certificate without a common name still has a subject', () => {
 })
 
 test.each([
-  ['apisix', '3.6.17', ['/service/'], ['keeps its keys in /apisix/', "read for '/apisix'"]],
-  ['apisix', '3.6.17', ['/apisix/'], ["read for '/apisix'"]],
-  ['apisix', '3.6.17', ['/apisix'], []],
-  ['milvus', '3.6.17', ['by-dev/'], ["readWrite for 'woodpecker/'"]],
-  ['milvus', '3.6.17', ['by-dev/meta/', 'woodpecker/'], ["readWrite for 'by-dev/'"]],
-  ['milvus', '3.6.17', ['by-dev/', 'woodpecker/'], []],
+  ['apisix', '3.6.18', ['/service/'], ['keeps its keys in /apisix/', "read for '/apisix'"]],
+  ['apisix', '3.6.18', ['/apisix/'], ["read for '/apisix'"]],
+  ['apisix', '3.6.18', ['/apisix'], []],
+  ['milvus', '3.6.18', ['by-dev/'], ["readWrite for 'woodpecker/'"]],
+  ['milvus', '3.6.18', ['by-dev/meta/', 'woodpecker/'], ["readWrite for 'by-dev/'"]],
+  ['milvus', '3.6.18', ['by-dev/', 'woodpecker/'], []],
   ['cilium', '3.4.44', ['cilium/'], ['role root']],
   ['cilium', '3.5.27', ['cilium/'], []],
   ['cilium', '3.5.31', ['cilium/'], ['role root']],

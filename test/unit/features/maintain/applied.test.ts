@@ -19,7 +19,7 @@ import { temporaryFolder } from '../../pki/openssl.ts'
 const nodes = { a: { address: '10.0.0.1' }, b: { address: '10.0.0.2' }, c: { address: '10.0.0.3' } }
 
 function clusterOf(keys: Partial<Inventory> = {}): Cluster {
-  const raw = { cluster: 'prod', version: '3.6.17', nodes, ssh: { user: 'ana' }, ...keys }
+  const raw = { cluster: 'prod', version: '3.6.18', nodes, ssh: { user: 'ana' }, ...keys }
   const examined = examineInventory(raw, { file: '/srv/inventory.ts', connects: false })
   if (examined.kind === 'wrong') throw new Error(JSON.stringify(examined.problems))
   return examined.cluster
@@ -36,7 +36,7 @@ async function formed(cluster = clusterOf()): Promise<PkiStore> {
 test('edits of the inventory are left out, but its logins are used', async () => {
   const store = await formed()
   const edited = clusterOf({
-    version: '3.7.4',
+    version: '3.7.5',
     nodes: { a: nodes.a, b: { address: '10.0.0.9' }, d: { address: '10.0.0.4' } },
     ssh: { user: 'ben' },
     tls: { sans: ['new.example'] },
@@ -75,14 +75,14 @@ test('the next record removes the temporary file of a killed run', async () => {
   const store = await formed()
   const before = readdirSync(store.folder)
   await writeFile(join(store.folder, '.applied.json.new-0123456789ab'), '{')
-  await recordApplied(store, clusterOf({ version: '3.7.4' }))
+  await recordApplied(store, clusterOf({ version: '3.7.5' }))
   expect(readdirSync(store.folder)).toEqual(before)
 })
 
 test('a run on some of the members keeps the record', async () => {
   const store = await formed()
-  await recordApplied(store, clusterOf({ nodes: { a: nodes.a }, version: '3.7.4' }))
-  expect((await appliedCluster(clusterOf(), store)).cluster.version).toBe('3.6.17')
+  await recordApplied(store, clusterOf({ nodes: { a: nodes.a }, version: '3.7.5' }))
+  expect((await appliedCluster(clusterOf(), store)).cluster.version).toBe('3.6.18')
 })
 
 test.each([

@@ -21,7 +21,7 @@ import { temporaryFolder } from '../../pki/openssl.ts'
 import { backupAt, diskWith } from '../backups/samples.ts'
 import { statusOf } from '../status/with-sections.ts'
 
-const version = '3.6.17'
+const version = '3.6.18'
 const sections = await loadSections()
 const { now } = reading()
 const daysAgo = (days: number): Date => new Date(now.getTime() - days * 86_400_000)

@@ -41,7 +41,7 @@ async function remove(text: string): Promise<string> {
 }
 
 const source = (nodes: string, before = ''): string =>
-  `${before}export default {\n  cluster: 'prod',\n  version: '3.6.17',\n  nodes: {\n${nodes}  },\n}\n`
+  `${before}export default {\n  cluster: 'prod',\n  version: '3.6.18',\n  nodes: {\n${nodes}  },\n}\n`
 const others = `    node1: { address: '10.0.0.1' },\n    node2: { address: '10.0.0.2' },\n`
 
 test('shows the edit, asks, records and writes it, then lists the remaining mentions of the address', async () => {

@@ -21,7 +21,7 @@ import { leafRequest } from '../../pki/samples.ts'
 const node = (n: number): string => `    node${n}: { address: '10.0.0.${n}' },\n`
 const inventory = (nodes: string): string => `export default {
   cluster: 'prod',
-  version: '3.6.17',
+  version: '3.6.18',
   tls: { mode: 'off' },
   binaries: { installed: '/usr/bin' },
   nodes: {

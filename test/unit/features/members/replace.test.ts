@@ -17,7 +17,7 @@ import { host } from '../../observe/samples.ts'
 
 const inventory = `export default {
   cluster: 'prod',
-  version: '3.6.17',
+  version: '3.6.18',
   tls: { mode: 'off' },
   binaries: { installed: '/usr/bin' },
   nodes: {

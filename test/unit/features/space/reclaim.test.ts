@@ -18,7 +18,7 @@ const of = cluster()
 function database(
   size: number,
   inUse: number | undefined,
-  { name = 'a', version = '3.6.17', quota = 2048 } = {},
+  { name = 'a', version = '3.6.18', quota = 2048 } = {},
 ): Database {
   return { name, version, sizeBytes: size * MiB, inUseBytes: inUse && inUse * MiB, quotaBytes: quota * MiB }
 }
@@ -42,13 +42,13 @@ test('serving members are safe from the fixed releases on', () => {
 })
 
 test.each<[string, string, number, Defrag['way'][], boolean, string]>([
-  ['at first', '3.6.17', 900, [], true, 'a stopped'],
-  ['after a success', '3.6.17', 100, ['stopped'], true, 'b stopped'],
-  ['after the file of the leader', '3.6.17', 900, ['stopped'], true, 'a serving'],
-  ['after stopping has proved useless', '3.6.17', 100, ['stopped', 'serving'], true, 'b serving'],
+  ['at first', '3.6.18', 900, [], true, 'a stopped'],
+  ['after a success', '3.6.18', 100, ['stopped'], true, 'b stopped'],
+  ['after the file of the leader', '3.6.18', 900, ['stopped'], true, 'a serving'],
+  ['after stopping has proved useless', '3.6.18', 100, ['stopped', 'serving'], true, 'b serving'],
   ['after the file of the leader in an unsafe release', '3.6.4', 900, ['stopped'], true, 'a stopped'],
   ['after two attempts', '3.6.4', 900, ['stopped', 'stopped'], true, 'b stopped'],
-  ['without a voter to spare', '3.6.17', 900, [], false, 'a serving'],
+  ['without a voter to spare', '3.6.18', 900, [], false, 'a serving'],
   ['without a voter to spare in an unsafe release', '3.5.16', 900, [], false, 'a stopped'],
 ])('the next defragmentation %s', (_, version, size, ways, canSpareVoter, expected) => {
   const databases = [database(size, 100, { version }), database(900, 100, { name: 'b', version })]
@@ -142,7 +142,7 @@ test.each([
 
 test('the result for a small empty database names the gain and its limit', () => {
   const sizes = { sizeBytes: 75 * 2 ** 20, inUseBytes: 2 ** 20, quotaBytes: 2 ** 31 }
-  expect(whyNotSmaller({ name: 'node1', version: '3.6.17', ...sizes })).toMatch(
+  expect(whyNotSmaller({ name: 'node1', version: '3.6.18', ...sizes })).toMatch(
     /gain 74\S* MiB, .* limit of 100\S* MiB/,
   )
 })

@@ -5,7 +5,7 @@ import { showsPresent } from '#features/space/keys.ts'
 import { Prefixes } from '#features/space/prefixes.ts'
 
 const nowMs = Date.parse('2026-11-21T12:00:00Z')
-const database = { name: 'a', version: '3.6.17', sizeBytes: 600, inUseBytes: 500, quotaBytes: 1000 }
+const database = { name: 'a', version: '3.6.18', sizeBytes: 600, inUseBytes: 500, quotaBytes: 1000 }
 const backup = (daysAgo: number, sizeBytes: number, host = 'a') => ({
   host,
   sizeBytes,

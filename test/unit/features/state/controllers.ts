@@ -24,7 +24,7 @@ export const hostNames = ['node1', 'node2', 'node3']
 
 export const value = {
   cluster: 'prod',
-  version: '3.6.17',
+  version: '3.6.18',
   nodes: Object.fromEntries(hostNames.map((name, index) => [name, { address: `192.0.2.${index + 1}` }])),
   state: { passphrase: { env: 'ETCD_STATE_PASSPHRASE' } },
 }

@@ -27,7 +27,7 @@ const valuesUsed = {
 }
 const applies = ['up', 'plan', 'state passphrase', 'state resolve']
 
-const newer = { ...value, version: '3.7.4' }
+const newer = { ...value, version: '3.7.5' }
 const edit = { tls: { leafDays: 100 } }
 const history = [json(value), json(newer)]
 const situations: Record<string, [own: object, hadFirst: boolean]> = {
@@ -88,14 +88,14 @@ test('the note of an earlier release still tells an edited file from an old one'
 test('a plan that is refused shows the applied inventory, and gives no advice from the old one', async () => {
   const { ben, written } = await team(history, json(value))
   const session = { ...dialog(), cluster: written, state: ben.state, connections: new Map(), changed: new Set() }
-  const error = refusedError({ code: 'version-differs', message: '', next: suggest`upgrade 3.6.17` })
+  const error = refusedError({ code: 'version-differs', message: '', next: suggest`upgrade 3.6.18` })
   await expect(around(session as never, { command: 'plan', options: {} }, () => Promise.reject(error))).rejects.toBe(
     error,
   )
   expect(suggestionsIn(error.next.join('\n')).map(({ args }) => args)).toEqual([
     ['state', 'fetch', '--update-inventory'],
   ])
-  expect(session.events).toMatchObject([{ diff: expect.stringContaining('3.7.4') }, { code: 'inventory-outdated' }])
+  expect(session.events).toMatchObject([{ diff: expect.stringContaining('3.7.5') }, { code: 'inventory-outdated' }])
 })
 
 test('logins and sources of secrets stay those of this controller', async () => {

@@ -23,7 +23,7 @@ async function updated(applied: Sources[], own: Sources, flag = '--update-invent
 
 test('an update keeps the login, the edits, the comments and the line ends of the file', async () => {
   const { node3: _, ...two } = value.nodes
-  const changes = { version: '3.7.4', nodes: { ...two, node4: { address: '192.0.2.4' } }, tls: { sans: ['new'] } }
+  const changes = { version: '3.7.5', nodes: { ...two, node4: { address: '192.0.2.4' } }, tls: { sans: ['new'] } }
   const [first, mine] = [
     { ...value, tls: { sans: ['old'] } },
     { ssh: { user: 'ben' }, settings: { 'log-level': 'warn' } },
@@ -37,13 +37,13 @@ test.each([
   ['--yes', value, 'declined'],
   ['--update-inventory', { ...value, version: '3.6.16' }, 'impossible'],
 ])('with %s, a file stays as it is if the update has no consent, or would lose an edit', async (flag, own, kind) => {
-  const applied = [json(value), json({ ...value, version: '3.7.4' })]
+  const applied = [json(value), json({ ...value, version: '3.7.5' })]
   expect(await updated(applied, module(own), flag)).toMatchObject({ kind, files: module(own) })
 })
 
 test('a file that computes the value is replaced with the applied one, and keeps its login', async () => {
   const computed = (patch: number, user: string): Sources => ({
-    'inventory.mjs': source({ ...value, ssh: { user } }).replace("'3.6.17'", `[3, 6, ${patch}].join('.')`),
+    'inventory.mjs': source({ ...value, ssh: { user } }).replace("'3.6.18'", `[3, 6, ${patch}].join('.')`),
   })
   const { files } = await updated([computed(16, 'ana'), computed(17, 'ana')], computed(16, 'ben'))
   expect(files).toEqual(computed(17, 'ben'))

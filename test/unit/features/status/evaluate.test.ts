@@ -118,7 +118,7 @@ describe('an unreachable host', () => {
   test('has a healthy member if another member reaches it, but still exit code 1', () => {
     const others = new Map([['http://10.0.0.3:2379', { healthy: true, status: endpoint('node3', { raftTerm: 3n }) }]])
     const of = reading({ node3: away }, { asked: { through: 'node1', alarms: [], others } })
-    expect(member(of, 'node3')).toMatchObject({ health: 'healthy', version: '3.6.17', hostReached: false })
+    expect(member(of, 'node3')).toMatchObject({ health: 'healthy', version: '3.6.18', hostReached: false })
     expect(statusOf(of).quorum.survives).toBe(1)
     expect(statusOf(of).exitCode).toBe(1)
   })

@@ -33,7 +33,7 @@ test.each<[string, ClusterStatus, ClusterStatus]>([
 test.each<[string, ClusterStatus]>([
   ['a member that is down', withMember({ health: 'unreachable' })],
   ['another leader', withMember({ role: member.role === 'leader' ? 'voter' : 'leader' })],
-  ['a new version', withMember({ version: '3.7.4' })],
+  ['a new version', withMember({ version: '3.7.5' })],
   ['an alarm', withMember({ alarms: [{ kind: 'NOSPACE', message: 'full', next: [] }] })],
   ['an election', { ...healthy, raftTerm: (healthy.raftTerm ?? 0) + 1 }],
   [

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { needsEnableV2, v2Problem } from '#features/upgrade/v2-keys.ts'
 import { cluster, host, reading } from '../../observe/samples.ts'
 
-const way = { from: '3.5.36', to: '3.6.17' }
+const way = { from: '3.5.37', to: '3.6.18' }
 
 test.each([
   ['v2 stored /a\n', 'still contains keys of the v2 API'],

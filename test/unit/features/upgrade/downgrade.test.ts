@@ -17,13 +17,13 @@ import { desiredState } from '../../desired/samples.ts'
 import { cluster, etcd, host, stopped } from '../../observe/samples.ts'
 import { formed } from '../../steps/quorum-states.ts'
 
-const [lower, higher] = [cluster({ version: '3.5.36' }), cluster({ version: '3.6.17' })]
+const [lower, higher] = [cluster({ version: '3.5.37' }), cluster({ version: '3.6.18' })]
 const states: Record<string, Partial<EndpointStatus>> = {
-  high: { version: '3.6.17', storageVersion: '3.6.0' },
-  upgraded: { version: '3.6.17', storageVersion: '3.5.0' },
-  enabled: { version: '3.6.17', storageVersion: '3.6.0', downgradeTo: '3.5.0' },
-  converted: { version: '3.6.17', storageVersion: '3.5.0', downgradeTo: '3.5.0' },
-  low: { version: '3.5.36', storageVersion: undefined },
+  high: { version: '3.6.18', storageVersion: '3.6.0' },
+  upgraded: { version: '3.6.18', storageVersion: '3.5.0' },
+  enabled: { version: '3.6.18', storageVersion: '3.6.0', downgradeTo: '3.5.0' },
+  converted: { version: '3.6.18', storageVersion: '3.5.0', downgradeTo: '3.5.0' },
+  low: { version: '3.5.37', storageVersion: undefined },
 }
 
 function members(words: string): ObservedState {
@@ -63,9 +63,9 @@ test('only the way to the higher release cancels a downgrade', () => {
 
 test('a recorded downgrade can be turned back and forth while both releases run', () => {
   const way = wayRecorded({ args: wayArguments(wayTo(lower, members('high high high'))!) })
-  expect(way).toEqual({ from: '3.6.17', to: '3.5.36', downgrade: 'begun' })
+  expect(way).toEqual({ from: '3.6.18', to: '3.5.37', downgrade: 'begun' })
   const back = turned(way, higher, members('low low converted'))
-  expect(back).toEqual({ from: '3.5.36', to: '3.6.17', downgrade: 'cancelled' })
+  expect(back).toEqual({ from: '3.5.37', to: '3.6.18', downgrade: 'cancelled' })
   expect(turned(back!, lower, members('low low converted'))).toEqual(way)
   expect(turned(way, higher, members('low low low'))).toBeUndefined()
 })
@@ -78,7 +78,7 @@ const recordOf = (way: UpgradePath): OperationRecord => ({
   controller: 'anna@laptop',
   told: [],
 })
-const rollback = { from: '3.6.17', to: '3.5.36' }
+const rollback = { from: '3.6.18', to: '3.5.37' }
 
 test('a rollback becomes a downgrade once a repair has removed the last member of the old release', () => {
   const resumed = recordToResume(lower, recordOf(rollback), members('high high high'))
@@ -89,15 +89,15 @@ test.each<[string, UpgradePath, string]>([
   ['a rollback with a member of the old release', rollback, 'upgraded low upgraded'],
   ['a rollback with a member that was not read', rollback, 'upgraded upgraded'],
   ['a downgrade', { ...rollback, downgrade: 'begun' }, 'high high high'],
-  ['an upgrade', { from: '3.5.36', to: '3.6.17' }, 'low low low'],
+  ['an upgrade', { from: '3.5.37', to: '3.6.18' }, 'low low low'],
 ])('%s resumes unchanged', (_, way, words) => {
   const record = recordOf(way)
   expect(recordToResume(lower, record, members(words))).toBe(record)
 })
 
 test('a rollback that etcd cannot turn into a downgrade is refused', () => {
-  const record = recordOf({ from: '3.5.36', to: '3.4.40' })
+  const record = recordOf({ from: '3.5.37', to: '3.4.40' })
   expect(() => recordToResume(lower, record, members('low low low'))).toThrow(
-    expect.objectContaining({ code: 'cannot-resume', next: [expect.stringContaining('etcd-deploy upgrade 3.5.36')] }),
+    expect.objectContaining({ code: 'cannot-resume', next: [expect.stringContaining('etcd-deploy upgrade 3.5.37')] }),
   )
 })

@@ -18,11 +18,11 @@ import { errorsOf } from '../../errors-of.ts'
 import { cluster, etcd, host, stopped } from '../../observe/samples.ts'
 import { formed } from '../../steps/quorum-states.ts'
 
-const next = cluster({ version: '3.7.4' })
-const old = cluster({ version: '3.6.17' })
+const next = cluster({ version: '3.7.5' })
+const old = cluster({ version: '3.6.18' })
 
-/** All members run 3.6.17, except for the given parts. */
-function members(parts: Partial<ReachedHost> = {}, of: Cluster = next, version = '3.6.17'): ObservedState {
+/** All members run 3.6.18, except for the given parts. */
+function members(parts: Partial<ReachedHost> = {}, of: Cluster = next, version = '3.6.18'): ObservedState {
   const observed = { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name)])) }
   const runs = desiredState(old, observed, formed)
   const hosts = of.nodes.map(({ name }): [string, ReachedHost] => {
@@ -41,7 +41,7 @@ function members(parts: Partial<ReachedHost> = {}, of: Cluster = next, version =
 }
 
 function asked(parts: Partial<ObservedUpgrade>): Pick<ReachedHost, 'upgrade'> {
-  return { upgrade: { snapshotIndex: 0n, waiting: undefined, installed: '3.6.17', freeKiB: 2 ** 20, ...parts } }
+  return { upgrade: { snapshotIndex: 0n, waiting: undefined, installed: '3.6.18', freeKiB: 2 ** 20, ...parts } }
 }
 
 function desiredOf(observed: ObservedState): DesiredState {
@@ -76,10 +76,10 @@ function planned(past: bigint | undefined, observed: ObservedState): string[][] 
 describe('the order of an upgrade', () => {
   test('stages the binaries on all hosts first, then upgrades one member at a time, and the leader node1 last', () => {
     expect(planned(undefined, members())).toEqual([
-      next.nodes.map(({ name }) => `${name}: push etcd, etcdctl 3.7.4 beside those in use`),
-      ['node2: restart the member with etcd 3.7.4'],
-      ['node3: restart the member with etcd 3.7.4'],
-      ['node1: restart the member with etcd 3.7.4'],
+      next.nodes.map(({ name }) => `${name}: push etcd, etcdctl 3.7.5 beside those in use`),
+      ['node2: restart the member with etcd 3.7.5'],
+      ['node3: restart the member with etcd 3.7.5'],
+      ['node1: restart the member with etcd 3.7.5'],
       next.nodes.map(({ name }) => `${name}: install /usr/local/bin/etcdctl, /usr/local/bin/etcdutl`),
     ])
   })
@@ -104,32 +104,32 @@ describe('the order of an upgrade', () => {
     const { hosts } = members()
     const down = (name: string): [string, ReachedHost] => [name, { ...stopped(next, name), ...asked({}) }]
     const one: ObservedState = { hosts: new Map([...hosts, down('node3')]) }
-    expect(planned(undefined, one)[1]).toEqual(['node3: restart the member with etcd 3.7.4'])
+    expect(planned(undefined, one)[1]).toEqual(['node3: restart the member with etcd 3.7.5'])
     // Quorum is lost, perhaps because of the old release.
     const two: ObservedState = { hosts: new Map([...hosts, down('node2'), down('node3')]) }
-    expect(planned(undefined, two)[1]).toEqual(['node2: restart the member with etcd 3.7.4'])
+    expect(planned(undefined, two)[1]).toEqual(['node2: restart the member with etcd 3.7.5'])
     const all: ObservedState = { hosts: new Map(next.nodes.map(({ name }) => down(name))) }
     expect(planned(undefined, all)[1]).toEqual(next.nodes.map(({ name }) => `${name}: start the member`))
   })
 })
 
 test('a stopped member with damaged binaries gets new ones before its restart', () => {
-  const { hosts } = members({}, next, '3.7.4')
+  const { hosts } = members({}, next, '3.7.5')
   const sums = { type: 'file', mode: 0o644, owner: 'root', group: 'root', size: 1, modifiedS: 0 } as const
-  const files = new Map([[layoutOf(next).binarySums, { ...sums, text: '# etcd 3.7.4\n' }]])
-  const down: ReachedHost = { ...stopped(next, 'node3'), ...asked({ installed: '3.7.4' }), files }
+  const files = new Map([[layoutOf(next).binarySums, { ...sums, text: '# etcd 3.7.5\n' }]])
+  const down: ReachedHost = { ...stopped(next, 'node3'), ...asked({ installed: '3.7.5' }), files }
   const waves = planned(undefined, { hosts: new Map([...hosts, ['node3', down]]) })
   expect(
     waves
       .flat()
       .filter((each) => each.startsWith('node3'))
       .slice(0, 2),
-  ).toEqual(['node3: push etcd, etcdctl 3.7.4 beside those in use', 'node3: restart the member with etcd 3.7.4'])
+  ).toEqual(['node3: push etcd, etcdctl 3.7.5 beside those in use', 'node3: restart the member with etcd 3.7.5'])
 })
 
 test('the upgrade path is the same after it was written to the record and read again', () => {
   const way = wayTo(next, members())
-  expect(way).toEqual({ from: '3.6.17', to: '3.7.4', past: 100n })
+  expect(way).toEqual({ from: '3.6.18', to: '3.7.5', past: 100n })
   expect(wayRecorded({ args: JSON.parse(JSON.stringify(wayArguments(way!))) as Record<string, unknown> })).toEqual(way)
   expect(wayTo(old, members())).toBeUndefined()
 })
@@ -142,7 +142,7 @@ describe('a member that fails to start with the next minor version', () => {
   }
   const asOthers = members()
   const last = ['node1', 'node2'].reduce(
-    (observed, name) => withHost(observed, name, () => ({ etcd: etcd(next, name, {}, { version: '3.7.4' }) })),
+    (observed, name) => withHost(observed, name, () => ({ etcd: etcd(next, name, {}, { version: '3.7.5' }) })),
     asOthers,
   )
 
@@ -155,12 +155,12 @@ describe('a member that fails to start with the next minor version', () => {
 })
 
 describe('another release during an upgrade', () => {
-  const way = { from: '3.6.17', to: '3.7.4' }
-  const all = members({ etcd: etcd(next, 'node2', {}, { version: '3.7.4' }) })
-  const one = withHost(all, 'node1', () => ({ etcd: etcd(next, 'node1', {}, { version: '3.6.17' }) }))
+  const way = { from: '3.6.18', to: '3.7.5' }
+  const all = members({ etcd: etcd(next, 'node2', {}, { version: '3.7.5' }) })
+  const one = withHost(all, 'node1', () => ({ etcd: etcd(next, 'node1', {}, { version: '3.6.18' }) }))
 
   test('can be the old one as long as a reachable member runs the old minor version', () => {
-    expect(turned(way, old, one)).toEqual({ from: '3.7.4', to: '3.6.17' })
+    expect(turned(way, old, one)).toEqual({ from: '3.7.5', to: '3.6.18' })
     expect(turned(way, old, all)).toBeUndefined()
     expect(
       turned(
@@ -172,13 +172,13 @@ describe('another release during an upgrade', () => {
   })
 
   test('can be the new one again after a rollback, with a new log snapshot', () => {
-    expect(turned({ from: '3.7.4', to: '3.6.17' }, next, one)).toEqual({ ...way, past: 100n })
+    expect(turned({ from: '3.7.5', to: '3.6.18' }, next, one)).toEqual({ ...way, past: 100n })
   })
 
   test('can be another one of the new minor version, but not of a third one', () => {
     const begun = { ...way, past: 50n }
-    expect(turned(begun, cluster({ version: '3.7.5' }), one)).toEqual({ from: '3.6.17', to: '3.7.5', past: 50n })
-    expect(turned(way, cluster({ version: '3.5.36' }), one)).toBeUndefined()
+    expect(turned(begun, cluster({ version: '3.7.6' }), one)).toEqual({ from: '3.6.18', to: '3.7.6', past: 50n })
+    expect(turned(way, cluster({ version: '3.5.37' }), one)).toBeUndefined()
   })
 })
 
@@ -191,7 +191,7 @@ describe('checkUpgrade', () => {
   })
 
   test('refuses to skip a minor version', () => {
-    expect(messages(next, members({}, next, '3.5.36'))).toEqual([expect.stringMatching(/more than one minor release/)])
+    expect(messages(next, members({}, next, '3.5.37'))).toEqual([expect.stringMatching(/more than one minor release/)])
   })
 
   test('refuses an unhealthy member', () => {
@@ -201,26 +201,26 @@ describe('checkUpgrade', () => {
 
   test('refuses enable-v2 only from 3.5 to 3.6', () => {
     const process = { executable: '', upS: 9, environment: { ETCD_ENABLE_V2: 'true' } }
-    const from = members({ process }, next, '3.5.36')
+    const from = members({ process }, next, '3.5.37')
     expect(messages(old, from)).toEqual(next.nodes.map(() => expect.stringMatching(/enable-v2/) as string))
-    expect(messages(cluster({ version: '3.5.36' }), from)).toEqual([])
+    expect(messages(cluster({ version: '3.5.37' }), from)).toEqual([])
   })
 
   test('refuses a host without the new release if the user installs the binaries', () => {
-    const installed = cluster({ version: '3.6.18', binaries: { installed: '/usr/bin' } })
+    const installed = cluster({ version: '3.6.19', binaries: { installed: '/usr/bin' } })
     expect(messages(installed, members(asked({}), installed))).toHaveLength(3)
-    expect(messages(installed, members(asked({ installed: '3.6.18' }), installed))).toEqual([])
+    expect(messages(installed, members(asked({ installed: '3.6.19' }), installed))).toEqual([])
   })
 
   test('refuses installed binaries if members must first restart with the old release', () => {
-    const installed = cluster({ version: '3.7.4', binaries: { installed: '/usr/bin' } })
-    expect(messages(installed, members(asked({ installed: '3.7.4' }), installed))).toEqual(
+    const installed = cluster({ version: '3.7.5', binaries: { installed: '/usr/bin' } })
+    expect(messages(installed, members(asked({ installed: '3.7.5' }), installed))).toEqual(
       next.nodes.map(() => expect.stringMatching(/restarts each member with its old release/) as string),
     )
   })
 
   test('checkOutdated refuses a downgrade that only the inventory requests', () => {
-    const newer = members({ etcd: etcd(old, 'node1', {}, { version: '3.6.18' }) }, old)
+    const newer = members({ etcd: etcd(old, 'node1', {}, { version: '3.6.19' }) }, old)
     expect(checkOutdated(old, newer)).toHaveLength(3)
     expect(checkOutdated(next, newer)).toEqual([])
   })
@@ -243,23 +243,23 @@ describe('stageBinaries', () => {
   }
 
   test.each<[string, Partial<ObservedUpgrade>, string, RegExp[]]>([
-    ['pushes missing binaries', {}, '3.6.17', [/^push etcd, etcdctl 3.7.4/]],
-    ['pushes again after an interrupted push', { waiting: 'partly' }, '3.6.17', [/^push/]],
-    ['needs no change if all are staged', { waiting: '3.7.4' }, '3.6.17', []],
+    ['pushes missing binaries', {}, '3.6.18', [/^push etcd, etcdctl 3.7.5/]],
+    ['pushes again after an interrupted push', { waiting: 'partly' }, '3.6.18', [/^push/]],
+    ['needs no change if all are staged', { waiting: '3.7.5' }, '3.6.18', []],
     [
       'installs the rest if a boot interrupted the installation',
-      { waiting: '3.7.4', installed: '3.7.4' },
-      '3.6.17',
+      { waiting: '3.7.5', installed: '3.7.5' },
+      '3.6.18',
       [/^install the remaining/],
     ],
-    ['pushes after a rollback without the old checksums', { installed: '3.6.17' }, '3.7.4', [/^push/]],
+    ['pushes after a rollback without the old checksums', { installed: '3.6.18' }, '3.7.5', [/^push/]],
     [
       'removes staged binaries that are no longer needed',
-      { waiting: 'partly', installed: '3.7.4' },
-      '3.7.4',
+      { waiting: 'partly', installed: '3.7.5' },
+      '3.7.5',
       [/^remove/],
     ],
-    ['needs no change if the release is in use', { installed: '3.7.4' }, '3.7.4', []],
+    ['needs no change if the release is in use', { installed: '3.7.5' }, '3.7.5', []],
   ])('%s', (_, parts, pushed, expected) => {
     expect(whats(parts, pushed)).toEqual(expected.map((what) => expect.stringMatching(what) as string))
   })
@@ -269,12 +269,12 @@ test('readUpgrade parses the output of the probe', () => {
   const read = (stdout: string) => readUpgrade({ code: 0, stdout, firstLineAtMs: 0 })
   const lines = [
     'snapshot 0000000000000002-00000000000186a3.snap',
-    'waiting 3.7.4',
-    'installed 3.6.17',
+    'waiting 3.7.5',
+    'installed 3.6.18',
     'free 9',
     'free 7',
   ]
-  const whole = { snapshotIndex: 100_003n, waiting: '3.7.4', installed: '3.6.17', freeKiB: 7 }
+  const whole = { snapshotIndex: 100_003n, waiting: '3.7.5', installed: '3.6.18', freeKiB: 7 }
   expect(read(`${lines.join('\n')}\n`)).toEqual(whole)
   expect(read('snapshot *.snap\n')).toMatchObject({ snapshotIndex: 0n, waiting: undefined, installed: undefined })
 })

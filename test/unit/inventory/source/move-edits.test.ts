@@ -67,7 +67,7 @@ test('edits existing ports and adds missing ones', () => {
 
 test('edits the common ssh.host if only the moved node uses it', () => {
   const ssh = { host: '10.0.0.2' }
-  const alone = { cluster: 'a', version: '3.6.17', nodes: { node2: { address: '10.0.0.2' } }, ssh }
+  const alone = { cluster: 'a', version: '3.6.18', nodes: { node2: { address: '10.0.0.2' } }, ssh }
   const move = moveTo(resolved(alone), 'node2', '10.0.0.2', '10.0.0.9')
   expect(moveEdits(alone, move)).toContainEqual({ path: ['ssh', 'host'], from: '10.0.0.2', to: '10.0.0.9' })
   const nodes = { ...alone.nodes, node1: { address: '10.0.0.1', ssh: { port: 2222 } } }

@@ -13,7 +13,7 @@ const of = cluster()
 const unwanted = 'or, if the member is no longer needed: etcd-deploy member remove'
 
 /** The inventory of `of` with other nodes. */
-function problems(inventory: Cluster, members: MemberEntry[] = memberEntries(of), version = '3.6.17') {
+function problems(inventory: Cluster, members: MemberEntry[] = memberEntries(of), version = '3.6.18') {
   const hosts = new Map(
     of.nodes.map(({ name }) => [name, host(of, name, { etcd: etcd(of, name, { members }, { version }) })]),
   )
@@ -105,7 +105,7 @@ test('another version is refused on each host that runs it', () => {
   const found = problems(of, memberEntries(of), '3.5.30')
   expect(found.map((error) => error.host)).toEqual(['node1', 'node2', 'node3'])
   for (const { exitCode } of found) expect(exitCode).toBe(3)
-  expect(found[0]?.message).toBe('etcd 3.5.30 runs here, but the inventory sets 3.6.17')
+  expect(found[0]?.message).toBe('etcd 3.5.30 runs here, but the inventory sets 3.6.18')
   expect(found[0]?.next.join()).toMatch(/etcd-deploy upgrade/)
 })
 
@@ -118,7 +118,7 @@ test('uses the version of the installed binaries if no member runs', () => {
   ])
   const hosts = new Map([['node1', host(of, 'node1', { etcd: undefined, process: undefined, files })]])
   expect(errorsOf(membershipProblems(of, { hosts })).map(({ message }) => message)).toEqual([
-    'etcd 3.5.30 runs here, but the inventory sets 3.6.17',
+    'etcd 3.5.30 runs here, but the inventory sets 3.6.18',
   ])
 })
 

@@ -103,15 +103,15 @@ test.each<[string, string, OperationRecord['args'], ObservedState, string]>([
     'changed',
   ],
   ['the host is unreachable', 'change-ip', { moves: [move] }, observed({ node3: away }), 'unknown'],
-  ['all members run the old release', 'upgrade', { from: '3.6.17', to: '3.7.4' }, observed(), 'nothing'],
+  ['all members run the old release', 'upgrade', { from: '3.6.18', to: '3.7.5' }, observed(), 'nothing'],
   [
     'one member runs the new release',
     'upgrade',
-    { from: '3.6.17', to: '3.7.4' },
-    observed({ node1: running('3.7.4') }),
+    { from: '3.6.18', to: '3.7.5' },
+    observed({ node1: running('3.7.5') }),
     'changed',
   ],
-  ['a host is unreachable', 'upgrade', { from: '3.6.17', to: '3.7.4' }, observed({ node3: away }), 'unknown'],
+  ['a host is unreachable', 'upgrade', { from: '3.6.18', to: '3.7.5' }, observed({ node3: away }), 'unknown'],
   ['all members use http', 'tls enable', { mode: 'mutual' }, observed(), 'nothing'],
   [
     'the settings of one member have https',
@@ -128,7 +128,7 @@ test.each<[string, string, OperationRecord['args'], ObservedState, string]>([
 test('a snapshot-count of 100 shows that the upgrade has restarted the member, unless the inventory sets it', async () => {
   const process = { executable: '', upS: 90, environment: { ETCD_SNAPSHOT_COUNT: '100' } }
   const state = observed({ node1: host(of, 'node1', { process }) })
-  const upgrade = operation('upgrade', { from: '3.6.17', to: '3.7.4' })
+  const upgrade = operation('upgrade', { from: '3.6.18', to: '3.7.5' })
   expect((await progressOf(of, upgrade, state)).kind).toBe('changed')
   expect((await progressOf(cluster({ settings: { 'snapshot-count': 100 } }), upgrade, state)).kind).toBe('nothing')
 })
@@ -142,8 +142,8 @@ test('if an operation has changed something, the commands to finish it or to rol
     'finish it: etcd-deploy member add',
     'or remove it again: etcd-deploy member remove node3',
   ])
-  expect(await next('upgrade', { from: '3.6.17', to: '3.7.4' }, observed({ node1: running('3.7.4') }))).toContain(
-    'or roll back: etcd-deploy upgrade 3.6.17',
+  expect(await next('upgrade', { from: '3.6.18', to: '3.7.5' }, observed({ node1: running('3.7.5') }))).toContain(
+    'or roll back: etcd-deploy upgrade 3.6.18',
   )
   expect(await next('change-ip', { moves: [move] }, observed({ node3: host(of, 'node3', movedEnv) }))).toContain(
     `or move back: etcd-deploy change-ip node3 ${node3.peer.address}`,

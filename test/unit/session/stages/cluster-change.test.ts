@@ -13,7 +13,7 @@ import { cluster } from '../../observe/samples.ts'
 const of = cluster()
 
 test.each<[string, ClusterChange, string, object]>([
-  ['upgrade', upgrading, 'installed 3.6.17\n', { upgrade: { installed: '3.6.17' } }],
+  ['upgrade', upgrading, 'installed 3.6.18\n', { upgrade: { installed: '3.6.18' } }],
   ['recovery', { probes: [recoveryProbe] }, 'tool nft\n', { recovery: { tools: ['nft'] } }],
 ])('the probe %s of a change runs, and sets its field of the host', (name, change, stdout, fields) => {
   const { signal } = new AbortController()

@@ -197,13 +197,13 @@ describe('in a stage', () => {
   })
 
   describe('bytes and the remaining time', () => {
-    const long = 'push etcd 3.6.17, write /etc/etcd/etcd.env, /etc/systemd/system/etcd.service'
+    const long = 'push etcd 3.6.18, write /etc/etcd/etcd.env, /etc/systemd/system/etcd.service'
 
     test('are at the right edge, even after a long text', () => {
       at(0, wave(1, [long], ['node1']), begin('node1', long), progress('node1', long, { done: 0, total: 61 * MiB }))
       at(20_000, progress('node1', long, { done: 12.5 * MiB, total: 61 * MiB }))
       const [, line = ''] = seen({ columns: 80 })
-      expect(line).toMatch(/^ {2}⠋ node1 {2}push etcd 3\.6\.17, write.*… {2}12\.5 of 61\.0 MiB, 1 min 18 s left$/)
+      expect(line).toMatch(/^ {2}⠋ node1 {2}push etcd 3\.6\.18, write.*… {2}12\.5 of 61\.0 MiB, 1 min 18 s left$/)
       expect(widthOf(line)).toBe(79)
     })
 
@@ -213,7 +213,7 @@ describe('in a stage', () => {
       at(0, progress('node1', 'push etcd', { done: 0, total: 61 * MiB }))
       at(2000, progress('node1', 'push etcd', { done: 12.5 * MiB, total: 61 * MiB }))
       expect(halves(80)).toBe(20)
-      block.lines[0]!.rows[0]!.changes[0]!.what = 'push etcd 3.6.17 and etcdutl'
+      block.lines[0]!.rows[0]!.changes[0]!.what = 'push etcd 3.6.18 and etcdutl'
       expect(halves(80)).toBeUndefined()
     })
 

@@ -12,7 +12,7 @@ const access = {
 }
 
 test('etcdctl: a shell reads the exports correctly, also with special characters in paths', () => {
-  const script = clientSettings('etcdctl', access, '3.6.17')
+  const script = clientSettings('etcdctl', access, '3.6.18')
   const shown = execFileSync('sh', [
     '-c',
     'eval "$1"; printf "%s\\n" "$ETCDCTL_ENDPOINTS" "$ETCDCTL_CACERT" "$ETCDCTL_CERT" "$ETCDCTL_KEY"',
@@ -31,7 +31,7 @@ test('etcdctl: a shell reads the exports correctly, also with special characters
 
 test.each(['kube-apiserver', 'k3s'] as const)('%s: a shell reads the flags correctly', (program) => {
   const prefix = program === 'k3s' ? '--datastore' : '--etcd'
-  const script = `set -- ${clientSettings(program, access, '3.6.17').replaceAll('\n', ' ')}; for flag; do printf '%s\\n' "$flag"; done`
+  const script = `set -- ${clientSettings(program, access, '3.6.18').replaceAll('\n', ' ')}; for flag; do printf '%s\\n' "$flag"; done`
   expect(execFileSync('sh', ['-c', script]).toString().trim().split('\n')).toEqual([
     `${prefix}-${program === 'k3s' ? 'endpoint' : 'servers'}=${access.endpoints.join(',')}`,
     `${prefix}-cafile=${access.caFile}`,

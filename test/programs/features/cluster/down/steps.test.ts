@@ -141,7 +141,7 @@ test('removeFiles keeps binaries of another cluster, and needs no change for the
   const desired: DesiredState = { cluster: placed, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
   const sums = (owner: string): [string, ObservedFile] => [
     at.binarySums,
-    { ...observedFolder, type: 'file', text: `# Managed by etcd-deploy for cluster ${owner}; x\n# etcd 3.6.17\n` },
+    { ...observedFolder, type: 'file', text: `# Managed by etcd-deploy for cluster ${owner}; x\n# etcd 3.6.18\n` },
   ]
   const removal = (...files: [string, ObservedFile][]) =>
     removeFiles.next(desired, {

@@ -27,7 +27,7 @@ export function site(tls: Record<string, unknown> = {}): Site {
   mkdirSync(folder)
   writeFileSync(
     inventory,
-    `export default ${JSON.stringify({ cluster: 'prod', version: '3.6.17', nodes, tls: { ...tls } })}\n`,
+    `export default ${JSON.stringify({ cluster: 'prod', version: '3.6.18', nodes, tls: { ...tls } })}\n`,
   )
   const made: Site = {
     folder,

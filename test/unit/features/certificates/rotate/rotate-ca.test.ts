@@ -20,7 +20,7 @@ test('refuses --to imported during a rotation to another CA', async () => {
   const file = join(folder, 'inventory.ts')
   writeFileSync(
     file,
-    "export default { cluster: 'prod', version: '3.6.17', nodes: { node1: { address: '10.0.0.1' } } }\n",
+    "export default { cluster: 'prod', version: '3.6.18', nodes: { node1: { address: '10.0.0.1' } } }\n",
   )
   const tls = { key: 'ecdsa-p256', subject: {}, caYears: 1, leafDays: 9 } as const
   const store = await createPki(join(folder, 'pki'), 'prod', tls, new Date())

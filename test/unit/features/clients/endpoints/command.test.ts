@@ -123,22 +123,22 @@ test.each([
   ['3.5.24', false],
 ])('kubeadm: warns if it may refuse the version of etcd (%s: %s)', async (version, warns) => {
   const at = site({ mode: 'off' })
-  writeFileSync(at.inventory, readFileSync(at.inventory, 'utf8').replace('3.6.17', version))
+  writeFileSync(at.inventory, readFileSync(at.inventory, 'utf8').replace('3.6.18', version))
   const { code, stderr } = await run(at, '--for', 'kubeadm')
   expect(code).toBe(0)
   expect(stderr.includes('kubeadm 1.34 and later needs etcd 3.5.24')).toBe(warns)
 })
 
 test.each([
-  ['k3s', '3.6.17', {}, 'watch-progress-notify-interval'],
-  ['kubeadm', '3.5.36', {}, 'experimental-watch-progress-notify-interval'],
-  ['k3s', '3.6.17', { 'experimental-watch-progress-notify-interval': '9s' }, undefined],
+  ['k3s', '3.6.18', {}, 'watch-progress-notify-interval'],
+  ['kubeadm', '3.5.37', {}, 'experimental-watch-progress-notify-interval'],
+  ['k3s', '3.6.18', { 'experimental-watch-progress-notify-interval': '9s' }, undefined],
   ['k3s', '3.3.25', {}, undefined],
-  ['patroni', '3.6.17', {}, undefined],
+  ['patroni', '3.6.18', {}, undefined],
 ])('%s on etcd %s with %j: advises the setting %s', async (program, version, settings, advised) => {
   const at = site({ mode: 'off' })
   const text = readFileSync(at.inventory, 'utf8')
-  writeFileSync(at.inventory, text.replace(/.3\.6\.17./, `"${version}", "settings": ${JSON.stringify(settings)}`))
+  writeFileSync(at.inventory, text.replace(/.3\.6\.18./, `"${version}", "settings": ${JSON.stringify(settings)}`))
   const { code, stderr } = await run(at, '--for', program)
   expect([code, /add '(\S+)': '5s'/.exec(stderr)?.[1]]).toEqual([0, advised])
 })

@@ -31,12 +31,12 @@ async function answers(options: InitOptions, typed?: string[], exists = true) {
   return { raw, asked, printed, left: typed ?? [] }
 }
 
-const needed = { cluster: 'prod', etcd: '3.6.17', nodes: '10.0.0.1' }
+const needed = { cluster: 'prod', etcd: '3.6.18', nodes: '10.0.0.1' }
 
 describe('without a terminal', () => {
   test('the required flags are sufficient', async () => {
     const { raw } = await answers(needed)
-    expect(raw).toEqual({ cluster: 'prod', version: '3.6.17', nodes: { node1: { address: '10.0.0.1' } } })
+    expect(raw).toEqual({ cluster: 'prod', version: '3.6.18', nodes: { node1: { address: '10.0.0.1' } } })
   })
 
   test('all flags are used', async () => {
@@ -51,7 +51,7 @@ describe('without a terminal', () => {
     })
     expect(raw).toEqual({
       cluster: 'prod',
-      version: '3.6.17',
+      version: '3.6.18',
       nodes: {
         'db-1': { address: '10.0.0.1' },
         'db-2': { address: 'fd00::2' },
@@ -120,14 +120,14 @@ describe('without a terminal', () => {
 
 describe('on a terminal', () => {
   test('asks each question once, and Enter accepts the default', async () => {
-    const { raw, asked } = await answers({}, ['prod', '3.6.17', '10.0.0.1', '', '', '', ''])
-    expect(raw).toEqual({ cluster: 'prod', version: '3.6.17', nodes: { node1: { address: '10.0.0.1' } } })
+    const { raw, asked } = await answers({}, ['prod', '3.6.18', '10.0.0.1', '', '', '', ''])
+    expect(raw).toEqual({ cluster: 'prod', version: '3.6.18', nodes: { node1: { address: '10.0.0.1' } } })
     expect(asked).toHaveLength(7)
     expect(asked.at(-1)).toBe('TLS: mutual, server or off (Enter: mutual)')
   })
 
   test('explains an invalid answer and asks again', async () => {
-    const { raw, printed, left } = await answers({ etcd: '3.6.17', nodes: '10.0.0.1', yes: true }, [
+    const { raw, printed, left } = await answers({ etcd: '3.6.18', nodes: '10.0.0.1', yes: true }, [
       '',
       'a/b',
       ' prod ',
@@ -138,8 +138,8 @@ describe('on a terminal', () => {
   })
 
   test('with --yes, asks only required questions without a flag', async () => {
-    const { raw, asked } = await answers({ cluster: 'prod', nodes: '10.0.0.1', sshSudo: 'no', yes: true }, ['3.6.17'])
-    expect(raw).toMatchObject({ version: '3.6.17', ssh: { sudo: false } })
+    const { raw, asked } = await answers({ cluster: 'prod', nodes: '10.0.0.1', sshSudo: 'no', yes: true }, ['3.6.18'])
+    expect(raw).toMatchObject({ version: '3.6.18', ssh: { sudo: false } })
     expect(asked).toEqual(['Full version of etcd, such as 3.6.18'])
   })
 })

@@ -17,7 +17,7 @@ test.each([
   ['3.5.4', { ...atStart, ...progress }],
   ['3.5.5', { ...atStart, ...progress, 'experimental-compact-hash-check-enabled': 'true' }],
   ['3.6.0', gates],
-  ['3.7.4', gates],
+  ['3.7.5', gates],
 ])(
   'a new inventory for %s has compaction, watch progress and the corruption checks of this release',
   (version, checks) => {

@@ -28,7 +28,7 @@ beforeEach(async () => {
   for (const stream of ['stdout', 'stderr'] as const)
     vi.spyOn(process[stream], 'write').mockImplementation((text) => ((output[stream] += String(text)), true))
   const nodes = { node1: { address: '10.0.0.1' }, node2: { address: '10.0.0.2' } }
-  const raw = { cluster: 'prod', version: '3.6.17', nodes, tls: { mode: 'off' }, binaries: { installed: '/usr/bin' } }
+  const raw = { cluster: 'prod', version: '3.6.18', nodes, tls: { mode: 'off' }, binaries: { installed: '/usr/bin' } }
   writeFileSync(inventory, `export default ${JSON.stringify(raw)}\n`)
   fake = new FakeCluster(await loadInventory(inventory, { connects: false }))
   lacking = new Map()

@@ -27,10 +27,10 @@ const observedOf = (states: States): ObservedState => ({
 
 test.each([
   ['3.4.23', 'mutual', 32, 32, true],
-  ['3.7.4', 'server', 8000, undefined, true],
-  ['3.6.17', 'mutual', 40, 24, false],
+  ['3.7.5', 'server', 8000, undefined, true],
+  ['3.6.18', 'mutual', 40, 24, false],
   ['3.3.25', 'mutual', 8000, 8000, false],
-  ['3.6.17', 'off', 8000, 8000, false],
+  ['3.6.18', 'off', 8000, 8000, false],
 ] as const)('etcd %s with TLS %s, and a file of %i MiB that uses %s', (version, mode, size, used, stays) => {
   const sizes = { sizeBytes: size * mib, ...(used && { totalSizeBytes: used * mib }) }
   expect(staysOnHosts({ ...cluster({ tls: { mode } }), version }, sizes)).toBe(stays)

@@ -67,7 +67,7 @@ test.each([
   [null, undefined],
   ['3.7.0', { exitCode: 3, next: ['set version to 3.7 or later in the inventory'] }],
 ])('checks whether etcd 3.6 can read a snapshot of %s', (clusterVersion, refused) => {
-  const newest = { ...of, version: '3.6.17' }
+  const newest = { ...of, version: '3.6.18' }
   const found = errorsOf(checkSnapshotVersion(newest, { file: '/backup.db', clusterVersion }))[0]
   if (refused === undefined) expect(found).toBeUndefined()
   else expect(found).toMatchObject(refused)

@@ -99,7 +99,7 @@ describe('the table', () => {
     id: `8e9e05c52164694${index}`,
     role: 'learner' as const,
     health: index === 6 ? ('unreachable' as const) : ('unhealthy' as const),
-    version: '3.6.17',
+    version: '3.6.18',
     db: { sizeBytes: 2_147_483_648, inUseBytes: 1_987_654_321, quotaBytes: 8_589_934_592 },
     raft: { term: 12, index: 123_456_789, appliedIndex: 123_456_000, lag: 789 },
     links: null,
@@ -130,7 +130,7 @@ describe('the table', () => {
   })
 
   test('has a column for IDs if the terminal is wide enough', () => {
-    expect(text(well)).toMatch(/^node1 +a1 +leader +healthy +3\.6\.17 +2\.0\/4\.0 KiB +0\.0% +0 +2\/2 +1m +–$/m)
+    expect(text(well)).toMatch(/^node1 +a1 +leader +healthy +3\.6\.18 +2\.0\/4\.0 KiB +0\.0% +0 +2\/2 +1m +–$/m)
   })
 })
 
