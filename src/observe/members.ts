@@ -176,7 +176,7 @@ export function turnOf(host: ReachedHost): number {
  * Returns the healthy voters for hand-over.sh, first the one that has applied most. Each is a word `ID=ADDRESS:PORT`, or
  * `ID` if its peer address is unknown. `leader` is the current leader's host or member ID.
  */
-export function transfereeFor(observed: ObservedState, leader: NodeName): string | undefined {
+export function successorsOf(observed: ObservedState, leader: NodeName): string | undefined {
   const own = reached(observed, leader)?.etcd?.status?.memberId
   const others = reachedHosts(observed).flatMap(([name, { etcd }]) => {
     const status = etcd?.healthy === true ? etcd.status : undefined

@@ -1,7 +1,7 @@
 import { describeDifferences, runsAsDesired } from '#desired/compare-process.ts'
 import { diffOf, differing, withInstalled, type DesiredFile } from '#desired/file.ts'
 import { startFiles, type DesiredMember, type DesiredState, type EtcdChange, type EtcdStep } from '#desired/state.ts'
-import { hasQuorum, isHealthy, isLeader, memberArguments, transfereeFor, turnOf } from '#observe/members.ts'
+import { hasQuorum, isHealthy, isLeader, memberArguments, successorsOf, turnOf } from '#observe/members.ts'
 import { namedAddresses, peersToReach, reachesPeers } from '#observe/network/peer-connections.ts'
 import { reachedHosts, withHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { restartMember } from './scripts/start-and-restart.ts'
@@ -77,7 +77,7 @@ function restartChange(
 ): EtcdChange {
   const host = member.node.name
   const diff = diffOf(on, replaced)
-  const transferee = isLeader(on) ? (transfereeFor(observed, host) ?? '') : ''
+  const transferee = isLeader(on) ? (successorsOf(observed, host) ?? '') : ''
   return {
     host,
     what: 'restart the member',

@@ -3,7 +3,7 @@ import type { EtcdChange, HostsStep } from '#desired/state.ts'
 import { arithmeticOf, quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
-import { isLeader, transfereeFor, turnOf, voters } from '#observe/members.ts'
+import { isLeader, successorsOf, turnOf, voters } from '#observe/members.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { hostChange, stopped } from './host-change.ts'
 import { memberState } from './scripts/startup-failure.ts'
@@ -30,7 +30,7 @@ export const stopInTurn: HostsStep = {
       .filter(([, on]) => runs(on))
       .toSorted(([, a], [, b]) => turnOf(a) - turnOf(b))
       .flatMap(([host, on]) => {
-        const transferee = isLeader(on) ? (transfereeFor(observed, host) ?? '') : ''
+        const transferee = isLeader(on) ? (successorsOf(observed, host) ?? '') : ''
         const changes = stopChange(cluster, host, { why: 'requested by this command', transferee })
         return changes.map((change) => ({ ...change, takesDown: host }))
       }),

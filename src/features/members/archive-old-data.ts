@@ -2,8 +2,10 @@ import { shellFile } from '#base/shell-file.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import type { EtcdStep } from '#desired/state.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { archivedDataOf } from '#observe/data/archived-data.ts'
 import { hasMemberData } from '#observe/data/member-data.ts'
-import { reached } from '#observe/state.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
+import type { Session } from '#session/session.ts'
 import { hostChange, memberFolders, stopped, without } from '#steps/host-change.ts'
 import { entryOf, newMember, knowsMembers } from './add-steps.ts'
 
@@ -41,3 +43,19 @@ export const archiveFormerData: EtcdStep = {
 }
 
 const stopAndRename = shellFile(import.meta.url, './stop-and-rename.sh')
+
+/** Names the directories that the run between these observations has renamed. */
+export function reportOldData(
+  { cluster, emit }: Pick<Session, 'cluster' | 'emit'>,
+  name: string,
+  before: ObservedState,
+  after: ObservedState,
+): void {
+  const foldersIn = (observed: ObservedState): string[] => {
+    const on = reached(observed, name)
+    return on === undefined ? [] : archivedDataOf(clusterOn(cluster, name), on)
+  }
+  const folders = foldersIn(after).filter((folder) => !foldersIn(before).includes(folder))
+  if (folders.length > 0)
+    emit({ type: 'note', message: `${name}: its old data was renamed to ${folders.join(' and ')}` })
+}

@@ -3,7 +3,7 @@ import type { DesiredState, EtcdStep, EtcdStage } from '#desired/state.ts'
 import { nextWave } from '#engine/plan.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
-import { isRemoved, isHealthy, memberList, nameOf, transfereeFor, withMembers } from '#observe/members.ts'
+import { isRemoved, isHealthy, memberList, nameOf, successorsOf, withMembers } from '#observe/members.ts'
 import { reachedHosts, reached, type ObservedState } from '#observe/state.ts'
 import { stagesWith } from './add-steps.ts'
 import { removedHostProblems } from './removed-host.ts'
@@ -56,7 +56,7 @@ function leave(id: string): EtcdStep {
       const healthy = cluster.nodes.find(({ name }) => others.some(([other]) => other === name))
       if (member === undefined || healthy === undefined) return []
       const leads = others.some(([, on]) => on.etcd?.status?.leader === id)
-      const transferee = leads ? (transfereeFor(observed, id) ?? '') : ''
+      const transferee = leads ? (successorsOf(observed, id) ?? '') : ''
       const stops = stopFirst(desired, observed, { id, transferee })
       return [
         {

@@ -36,6 +36,7 @@ import { runOperation, type BeforeRun, type OperationOptions, type Plan } from '
 import { reportEndpoints } from '#session/print-cluster.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
+import { reportOldData } from './archive-old-data.ts'
 import { memberOperationArgs } from './arguments.ts'
 import { confirmLeaving } from './clients.ts'
 import {
@@ -164,7 +165,8 @@ async function planOf(
       const stages = join.stages(await replacementStages(record))
       return replaceAndDisarm(now, options, stages, { observed, about: { ...about, ...join.change } })
     },
-    report: async (edited) => {
+    report: async (edited, outcome) => {
+      reportOldData(edited, name, observed, outcome.observed)
       if (oldHost !== undefined) warnOfOldHost(edited, name, oldHost)
       await forgetReusedHost(session, nodeNamed(edited.cluster, name))
       reportEndpoints(session.emit, edited.cluster)

@@ -11,7 +11,7 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { withoutAlarms } from '#observe/active-alarms.ts'
 import { reclaimedMark, wouldRaiseAlarm } from '#observe/data/stored-database.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
-import { hasQuorum, isHealthy, isLeader, memberArguments, transfereeFor, voters } from '#observe/members.ts'
+import { hasQuorum, isHealthy, isLeader, memberArguments, successorsOf, voters } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { catchUp, catchUpName } from '#steps/catch-up.ts'
 import { memberFailure, memberState } from '#steps/scripts/startup-failure.ts'
@@ -116,7 +116,7 @@ function defragChange(cluster: Cluster, node: Node, defrag: Defrag & Database, o
   const { name, version, sizeBytes, inUseBytes, way } = defrag
   const { paths, service } = clusterOn(cluster, node)
   const on = reached(observed, name)
-  const transferee = on !== undefined && isLeader(on) ? (transfereeFor(observed, name) ?? '') : ''
+  const transferee = on !== undefined && isLeader(on) ? (successorsOf(observed, name) ?? '') : ''
   const offline = way === 'stopped' ? [defragTool(cluster, version), paths.data, service.user, service.group] : []
   return {
     ...longChange(node, observed),

@@ -1,4 +1,4 @@
-# If this host's member is the leader and about to stop, `$transferee` has its successors: see `transfereeFor`. A failure is ignored.
+# If this host's member is the leader and about to stop, `$transferee` has its successors: see `successorsOf`. A failure is ignored.
 
 # Takes the first successor, unless another is clearly nearer: a far leader slows every request. Without `ss`, no distance is known.
 choose_successor() (

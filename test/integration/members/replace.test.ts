@@ -5,7 +5,7 @@ import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, killHost, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { bootHost } from '../support/boot-host.ts'
 import { clientsAt } from '../support/cluster.ts'
-import { expectReported, eventsOf, eventText, expectDone, problemText } from '../support/run-events.ts'
+import { expectReported, eventsOf, eventText, expectDone, notesOf, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 import { expectIntact, listedMembers, nodesOf } from './members.ts'
@@ -41,7 +41,7 @@ test('a member without data does not start as a new one when its host boots, and
 test('member replace rebuilds that member with a new ID, and asks no question', async () => {
   const idOf = async () => (await listedMembers('node1')).find(({ name }) => name === 'node2')?.id
   const before = await idOf()
-  await replaceUnderLoad('node2')
+  expect(await replaceUnderLoad('node2')).not.toContain('renamed')
   expect(await idOf()).not.toBe(before)
   await expectIntact(site, hosts)
 })
@@ -49,8 +49,9 @@ test('member replace rebuilds that member with a new ID, and asks no question', 
 test('member replace asks before it renames the data of a member whose host is alive', async () => {
   const refused = await site.run(['member replace', 'node3'])
   expect(refused.code, refused.stdout).toBe(3)
-  await replaceUnderLoad('node3', '--yes')
-  expect(await hostOutput('node3', 'ls /var/lib/etcd')).toMatch(/^member\.\d{4}-/m)
+  const notes = await replaceUnderLoad('node3', '--yes')
+  const folder = await hostOutput('node3', 'ls -d /var/lib/etcd/member.2*')
+  expect(notes).toContain(`its old data was renamed to ${folder.trim()}`)
   await expectIntact(site, hosts)
 })
 
@@ -103,10 +104,11 @@ test('if two of three hosts lost their data, no command forms a second cluster, 
   for (const host of emptied) expect((await onHost(host, 'pidof etcd; ls -d /var/lib/etcd /etc/etcd')).stdout).toBe('')
 })
 
-async function replaceUnderLoad(name: NodeName, ...options: string[]): Promise<void> {
+async function replaceUnderLoad(name: NodeName, ...options: string[]): Promise<string> {
   const recorder = await startRecorder(await clientsAt(site, { [name]: undefined }))
   const run = await site.run(['member replace', name, ...options])
   const report = await recorder.stop()
   expect(run.code, eventText(run)).toBe(0)
   expectUnharmed(report)
+  return notesOf(run)
 }

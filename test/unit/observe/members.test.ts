@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 
-import { transfereeFor, voters } from '#observe/members.ts'
+import { successorsOf, voters } from '#observe/members.ts'
 import type { ObservedHost } from '#observe/state.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from './samples.ts'
 
@@ -16,7 +16,7 @@ function transferee(applied2: bigint, applied3: bigint, others: Record<string, O
     node3: follower('node3', applied3),
     ...others,
   }
-  return transfereeFor({ hosts: new Map(Object.entries(all)) }, 'node1')?.split('=')[0]
+  return successorsOf({ hosts: new Map(Object.entries(all)) }, 'node1')?.split('=')[0]
 }
 
 test.each([
