@@ -14,7 +14,7 @@ import { measureLarge, type LargeCase } from './large/run.ts'
 import { measureMany } from './many.ts'
 import { measure } from './measure.ts'
 import { median } from './median.ts'
-import { benchOptions, usage, type Options, type Part } from './options.ts'
+import { benchOptions, smallRows, usage, type Options, type Part } from './options.ts'
 import { publish } from './publish.ts'
 import { installPeers } from './python.ts'
 import { unpackRelease } from './release.ts'
@@ -60,7 +60,8 @@ async function bench(options: Options): Promise<void> {
     }
     if (isSmall) process.stdout.write(`${reportText(report)}\n`)
     // The published figures of small clusters come from one whole run.
-    if (process.argv.length === 2) await publish({ report })
+    if (options.publishes && smallRows.every((part) => only.includes(part)))
+      await publish({ report: { ...report, measured: measured.filter(({ tool }) => tool !== 'released') } })
     if (hasClients) {
       const clients = await measureClients(options.peers, run)
       process.stdout.write(`\n${clientTable(clients)}\n`)

@@ -3,22 +3,11 @@ import { parseArgs } from 'node:util'
 import { LabError } from '../test/lab/process.ts'
 import { largeWorks, linkNames, type LinkName } from './large/rows.ts'
 
-/** Everything that can be measured. The first five are work on one cluster, and the others need other hosts or links. */
-export const parts = [
-  'fresh',
-  'noop',
-  'status',
-  'rotate',
-  'restart',
-  'gigabit',
-  'five',
-  'thin',
-  'steps',
-  'many',
-  'version',
-  'clients',
-  ...largeWorks,
-] as const
+/** The table of small clusters. The first five are work on one cluster, and the others need other hosts or links. */
+export const smallRows = ['fresh', 'noop', 'status', 'rotate', 'restart', 'gigabit', 'five'] as const
+
+/** Everything that can be measured. */
+export const parts = [...smallRows, 'thin', 'steps', 'many', 'version', 'clients', ...largeWorks] as const
 export type Part = (typeof parts)[number]
 
 /** `released` is the last release of etcd-deploy. */
@@ -40,7 +29,7 @@ export const usage = `npm run bench -- [--rounds 5] [--only ${parts.join()}] [--
 Without options all but thin, mitogen and released run, and the results are also written to docs/speed.md and bench/.
 --mb and --links are for ${largeWorks.join()}, which get at most three rounds.
 The peer released is the last release of etcd-deploy, and also does that work.
-With --publish, the rows of these and of clients replace their earlier results there.`
+With --publish, the rows of these and of clients replace their earlier results there. So do ${smallRows.join()}, but only together.`
 
 export function benchOptions(args: string[]): Options {
   const { values } = parseArgs({
