@@ -30,7 +30,7 @@ Uses labs 1 and 2, or the one in LAB. Saves each result in test/results/latest.j
   --event      a single fault at this event (the first is 1)
   --once       do not repeat a trial that fails
   --minutes    take failures and the oldest passes first, and start no trial after this time; those that are left count as failed
-  --resume     leave out the trials that have passed on this source
+  --resume     leave out the trials that have passed with this version
   --shard      only this share of the trials
   --release    one more fault on each operation, which the version in package.json chooses`
 

@@ -10,7 +10,7 @@ npm run test:release takes the same. Both save each result in test/results/lates
   WORD       only the lab files with one of these words in the path
   --only     only these parts: static,unit,programs,lab
   --rest     leave out what npm test runs
-  --resume   leave out what has passed on this source
+  --resume   leave out the passes that count for a release
   --once     do not repeat a lab file that fails
   --minutes  end the lab files after this time
   --shard    only this share of the simulation and the lab files; fails if one of its files is skipped or not run`

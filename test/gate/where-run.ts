@@ -14,9 +14,27 @@ export async function commitNow(): Promise<string> {
   return `${await outputOf('git', ['rev-parse', '--short=8', 'HEAD'])}${changed === '' ? '' : '-dirty'}`
 }
 
+const sourcePaths = [
+  'src',
+  'playbooks',
+  'bin',
+  'packaging',
+  'package.json',
+  'package-lock.json',
+  'tsconfig.json',
+  'tsconfig.build.json',
+]
+
+/** Lists the commits that have changed the product since one of `commitNow`. */
+export async function sourceChangesSince(commit: string): Promise<string[]> {
+  const range = `${commit.replace('-dirty', '')}..`
+  const log = await outputOf('git', ['-C', repository, 'log', '--format=%h %s', range, '--', ...sourcePaths])
+  return (log || 'uncommitted changes').split('\n')
+}
+
 /** Returns a hash of the files that the product is built from, committed or not. Tests and docs do not affect it. */
 export function sourceHash(root = repository): string {
-  const patterns = ['{src,playbooks,bin,packaging}/**/*', 'package{,-lock}.json', 'tsconfig{,.build}.json']
+  const patterns = sourcePaths.flatMap((path) => [path, `${path}/**/*`])
   const files = globSync(patterns, { cwd: root, withFileTypes: true }).filter((entry) => entry.isFile())
   return hashOfFiles(
     files.map(({ parentPath, name }) => relative(root, join(parentPath, name))),

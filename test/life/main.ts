@@ -10,6 +10,8 @@ import { printError } from '../lab/print-error.ts'
 import { LabError } from '../lab/process.ts'
 import { prepareReleases } from '../lab/releases/prepare.ts'
 import { startReleaseServer } from '../lab/releases/server.ts'
+import { openRecorder } from '../results/recorder.ts'
+import { allTests, walkTest } from '../results/required.ts'
 import temporaryFolder from '../temporary-folder.ts'
 import { moves } from './moves.ts'
 import { drawStep, tallyText, type Success } from './step.ts'
@@ -18,7 +20,7 @@ import { walk, type SavedWalk, type Walking } from './walk.ts'
 const usage = `npm run test:life -- [--seed N] [--minutes M] [--steps N] [--tally FILE] [--keep-going] [--replay FILE]
 Takes random steps through the life of a cluster, and checks the promises after each. Uses lab 1, or the one in LAB.
   --seed        selects the steps (default: 1); an odd one begins with a signer, an even one with the own CA
-  --minutes     begin no step after this time (default: 60)
+  --minutes     begin no step after this time (default: 60, or no limit with --steps)
   --steps       end after this number of steps
   --tally       count the successes in this file, which several walks can share; they prefer what it lacks
   --keep-going  after a failure, continue with a new cluster
@@ -37,13 +39,14 @@ async function main(): Promise<number> {
   if (values.help) return (console.log(usage), 0)
   const saved = values.replay === undefined ? undefined : (JSON.parse(readFileSync(values.replay, 'utf8')) as SavedWalk)
   const seed = saved?.seed ?? countOf(values.seed, 1)
-  const untilMs = Date.now() + countOf(values.minutes, saved ? Infinity : 60) * 60_000
+  const untilMs = Date.now() + countOf(values.minutes, saved || values.steps ? Infinity : 60) * 60_000
   const mostSteps = countOf(values.steps, saved?.steps.length ?? Infinity)
   const tally = values.tally ?? join(tmpdir(), 'tally')
   const missing = await disksMissing()
   if (missing !== undefined) throw new LabError(`the walk cuts the power of its hosts: ${missing}`)
   await Promise.all([ensureEngine(console.log), prepareReleases()])
 
+  const recorder = saved ? undefined : await openRecorder(allTests())
   const random = seededRandom(seed)
   let [steps, failures] = [0, 0]
   const isOver = (): boolean => steps >= mostSteps || Date.now() > untilMs
@@ -62,6 +65,8 @@ async function main(): Promise<number> {
     if (failure !== undefined) console.log(`Failure ${++failures}. ${failure}`)
   } while (values['keep-going'] && !isOver())
   console.log(`\n${tallyText(moves, successesIn(tally))}\nSeed ${seed}: ${steps} steps, ${failures} failed`)
+  if (failures > 0 || steps >= walkTest.steps)
+    recorder?.save(walkTest.id, { outcome: failures > 0 ? 'failed' : 'passed', seconds: process.uptime() })
   return failures === 0 ? 0 : 1
 }
 

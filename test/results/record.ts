@@ -12,6 +12,8 @@ export interface Test {
   fileHash?: string
   /** The other labs are idle meanwhile. */
   isAlone?: boolean
+  /** A pass of this version still counts after later fixes. */
+  keptFor?: string
 }
 
 const lineSchema = z.object({
@@ -26,6 +28,7 @@ const lineSchema = z.object({
   commit: z.string(),
   /** A hash of the product's source. */
   source: z.string(),
+  version: z.string().exactOptional(),
   fileHash: z.string().exactOptional(),
 })
 
@@ -69,11 +72,12 @@ export function writeResults(results: Results, file = recordFile): void {
   renameSync(temporary, file)
 }
 
-/** Returns undefined if the test, as it is now, has passed on this source at its first try. */
-export function whyOpen({ id, fileHash }: Test, results: Results, source: string): string | undefined {
+/** Returns undefined if the test, as it is now, has passed at its first try, on a source that counts. */
+export function whyOpen({ id, fileHash, keptFor }: Test, results: Results, source: string): string | undefined {
   const entry = results[id]
   if (entry === undefined) return 'never run'
   if (entry.outcome !== 'passed') return entry.outcome === 'unstable' ? 'passed only when repeated' : entry.outcome
   if (entry.fileHash !== fileHash) return 'changed since it passed'
-  return entry.source === source ? undefined : 'passed on another source'
+  const isKept = keptFor !== undefined && entry.version === keptFor
+  return entry.source === source || isKept ? undefined : 'passed on another source'
 }

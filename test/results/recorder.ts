@@ -3,7 +3,7 @@ import { readResults, recordFile, whyOpen, writeResults, type Entry, type Measur
 import { standingLine } from './standing.ts'
 
 export interface Recorder {
-  /** Returns the result if the test has passed on this source. */
+  /** Returns the result if it counts for a release. */
   passOf(id: string): Entry | undefined
   /** Saves at once, as the run may be killed. Ignores a test that is not listed, such as a fault at a chosen event. */
   save(id: string, measured: Measured): void
@@ -36,6 +36,7 @@ export async function openRecorder(
         commit,
         // After an edit during the run, the test may have used parts of both sources.
         source: sourceNow() === source ? source : 'mixed',
+        ...(test.keptFor !== undefined && { version: test.keptFor }),
         ...(test.fileHash !== undefined && { fileHash: test.fileHash }),
       }
       const others = Object.entries(results).filter(([other]) => tests.has(other))

@@ -3,7 +3,7 @@ import { whyOpen, type Results, type Test } from './record.ts'
 /** The last line of a long run. */
 export function standingLine(tests: readonly Test[], results: Results, source: string, nowMs = Date.now()): string {
   const current = tests.filter((test) => whyOpen(test, results, source) === undefined)
-  const counted = `${current.length} of ${tests.length} tests have passed on this source (${source})`
+  const counted = `${current.length} of ${tests.length} tests have a pass that counts for this source (${source})`
   const passes = tests.flatMap(({ id }) => (results[id]?.outcome === 'passed' ? Date.parse(results[id].at) : []))
   if (passes.length === 0) return `${counted}.`
   const hours = Math.round((nowMs - Math.min(...passes)) / 3_600_000)
@@ -19,8 +19,16 @@ export function releaseBlockers(required: Record<string, readonly Test[]>, resul
       const named = group.slice(0, maxNamed).map(({ id }) => id)
       return `  ${why}: ${named.join(', ')}${group.length > maxNamed ? `, and ${group.length - maxNamed} more` : ''}`
     })
-    return [`${open.length} of ${tests.length} are missing: npm run ${script} -- --resume`, ...reasons]
+    return [`${open.length} of ${tests.length} are missing: npm run ${script}`, ...reasons]
   })
 }
 
 const maxNamed = 10
+
+/** Returns the passes that count although the source has changed since, by their commit. */
+export function olderPasses(tests: readonly Test[], results: Results, source: string): Map<string, Test[]> {
+  const older = tests.filter(
+    (test) => whyOpen(test, results, source) === undefined && results[test.id]?.source !== source,
+  )
+  return Map.groupBy(older, ({ id }) => results[id]?.commit ?? '')
+}

@@ -3,6 +3,8 @@ import { once } from 'node:events'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 
+import type { Measured } from '../results/record.ts'
+import { openRecorder } from '../results/recorder.ts'
 import { parseShard } from '../results/shards.ts'
 import { excuseFor } from './excuses.ts'
 import { scenarios } from './scenarios.ts'
@@ -43,7 +45,15 @@ const jobs = own.map((scenario): Job => {
   if (values.sample) return { scenario, scope: { kind: 'sample', seed: Number(process.env['SEED'] ?? 1) } }
   return { scenario, scope: { kind: values.wide ? 'wide' : 'usual' } }
 })
+const save = values.wide && !values.sample && values.replay === undefined ? await wideRecorder() : undefined
 await Promise.all(Array.from({ length: Math.min(jobs.length, Number(values.workers)) }, work))
+
+/** The list of all tests takes seconds to load, so only `--wide` does. */
+async function wideRecorder(): Promise<(scenario: string, measured: Measured) => void> {
+  const { allTests, wideId } = await import('../results/required.ts')
+  const recorder = await openRecorder(allTests())
+  return (scenario, measured) => recorder.save(wideId(scenario), measured)
+}
 
 async function work(): Promise<void> {
   const worker = fork(new URL('worker.ts', import.meta.url), { execArgv: ['--min-semi-space-size=64'] })
@@ -60,10 +70,12 @@ async function work(): Promise<void> {
 function print(scenario: string, reply: Reply): void {
   if ('error' in reply) {
     process.exitCode = 1
+    save?.(scenario, { outcome: 'failed', seconds: 0 })
     return console.log(`✗ ${scenario}: ${reply.error}`)
   }
   const { starts, commands, seconds, findings } = reply
   const open = findings.filter((finding) => excuseFor(scenario, finding) === undefined)
+  save?.(scenario, { outcome: open.length > 0 ? 'failed' : 'passed', seconds })
   const excused = findings.length > open.length ? `, ${findings.length - open.length} excused` : ''
   console.log(
     `${open.length > 0 ? '✗' : '✓'} ${scenario}: ${starts} states, ${commands} commands, ${seconds.toFixed(0)} s${excused}`,
