@@ -23,12 +23,13 @@ const revisions = [
   '31977609a1123427',
   '732e6739c3ef44be',
   'd28005b96e921e02',
+  '45aaf55c5a044b95',
 ]
 
 test('each change of the files on hosts has its own revision', () => {
   const texts = [
     cluster({ tls: { mode: 'mutual' } }),
-    cluster({ version: '3.4.45', paths: { wal: '/srv/wal' }, service: { dropIn: ['CPUWeight=500'], gomaxprocs: 2 } }),
+    cluster({ version: '3.4.45', paths: { wal: '/srv/wal' }, service: { dropIn: ['CPUWeight=500', 'After=data.mount'], gomaxprocs: 2 } }),
   ].flatMap((all) =>
     all.nodes.slice(0, 1).flatMap((node) => {
       const of = clusterOn(all, node)

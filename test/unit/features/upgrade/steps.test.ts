@@ -147,10 +147,10 @@ describe('a member that fails to start with the next minor version', () => {
   )
 
   test('gets the advice to roll back only if this is still possible', () => {
-    expect(adviceFor(asOthers, '')).toMatch(/etcd-deploy upgrade 3\.6\.17/)
-    expect(adviceFor(last, '#@ rolled-back healthy')).toMatch(/etcd-deploy upgrade 3\.6\.17/)
+    expect(adviceFor(asOthers, '')).toMatch(/etcd-deploy upgrade 3\.6\.18/)
+    expect(adviceFor(last, '#@ rolled-back healthy')).toMatch(/etcd-deploy upgrade 3\.6\.18/)
     expect(adviceFor(last, '')).toMatch(/member remove node3/)
-    expect(adviceFor(last, '')).not.toMatch(/upgrade 3\.6\.17/)
+    expect(adviceFor(last, '')).not.toMatch(/upgrade 3\.6\.18/)
   })
 })
 
