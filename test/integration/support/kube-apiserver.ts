@@ -12,6 +12,7 @@ export const canGetApiserver: boolean = hasConda
 
 const version = '1.34.3'
 const helmVersion = '4.2.0'
+const ca = '/var/run/kubernetes/apiserver.crt'
 
 /** Starts kube-apiserver on a lab host, as the unit kube-apiserver. `flags`: the output of `endpoints --for kube-apiserver`, and others. */
 export async function startApiserver(host: NodeName, flags: string): Promise<void> {
@@ -28,13 +29,19 @@ export async function startApiserver(host: NodeName, flags: string): Promise<voi
 /** Starts kube-controller-manager beside a kube-apiserver that is ready. */
 export async function startControllers(host: NodeName): Promise<void> {
   await install(host, 'kube-controller-manager')
-  const ca = '/var/run/kubernetes/apiserver.crt'
   // The long lease keeps a busy machine from ending the program.
   const script = `cat >/run/kubeconfig
     systemd-run --unit kube-controller-manager kube-controller-manager --kubeconfig /run/kubeconfig \\
       --leader-elect-lease-duration 150s --leader-elect-renew-deadline 120s \\
       --secure-port 0 --service-account-private-key-file /run/sa.key --root-ca-file ${ca}`
   await hostOutput(host, script, kubeconfigOf(host, { 'certificate-authority': ca }))
+}
+
+/** Installs kubectl beside a kube-apiserver, and an administrator's kubeconfig where kubeadm puts it. */
+export async function installKubectl(host: NodeName): Promise<void> {
+  await install(host, 'kubectl', 'kubernetes-client')
+  const kubeconfig = kubeconfigOf(host, { 'certificate-authority': ca })
+  await hostOutput(host, 'mkdir -p /etc/kubernetes; cat >/etc/kubernetes/admin.conf', kubeconfig)
 }
 
 /** Runs Helm on this machine. `folder` gets its kubeconfig and its caches. */
@@ -55,8 +62,8 @@ function kubeconfigOf(host: NodeName, trust: object): string {
   })
 }
 
-async function install(host: NodeName, name: string): Promise<void> {
-  const program = await fromConda('kubernetes-server', version, name)
+async function install(host: NodeName, name: string, condaPackage = 'kubernetes-server'): Promise<void> {
+  const program = await fromConda(condaPackage, version, name)
   await mustRun('docker', ['cp', program, `${labHost(host).container}:/usr/local/bin/`])
 }
 
