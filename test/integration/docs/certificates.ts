@@ -35,7 +35,7 @@ export function certificates(site: Site, reader: Reader): Record<string, Followe
           before: () => writeFileSync(join(folder, 'p12.pass'), 'a password\n', { mode: 0o600 }),
           typed: (command) => `${command} --password file:p12.pass`,
         },
-        'etcd-deploy certs export apiserver --format secret | kubectl apply -n kube-system -f -': {
+        'etcd-deploy certs export apiserver --format secret | kubectl apply --server-side -n kube-system -f -': {
           // The lab has no Kubernetes.
           typed: (command) => command.replace(/ \| kubectl .*/, ''),
           after: ({ stdout }) => expect(stdout).toMatch(/^kind: Secret$/m),

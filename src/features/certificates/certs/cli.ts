@@ -44,7 +44,7 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
 
   const exportClient = declareCommand(certs, 'export', { kind: 'reads', needs: 'the inventory' })
   withInventoryOptions(exportClient, [
-    'certs export apiserver --format secret | kubectl apply -n kube-system -f -',
+    'certs export apiserver --format secret | kubectl apply --server-side -n kube-system -f -',
     'certs export backup --format p12 --out backup.p12',
   ])
     .description('export an issued client certificate as PEM files, PKCS#12 or a Kubernetes Secret')
