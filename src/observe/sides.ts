@@ -20,29 +20,18 @@ export interface Side {
 
 /**
  * Groups the hosts by what their members report. The first side is the one that commands work with: that of the original
- * cluster, or else the largest. Hosts that have missed a restore by etcd-deploy are ended members, and on no side.
+ * cluster, or else the largest. Hosts that have missed a restore by etcd-deploy have another marker, and are compared
+ * only with each other. Of the markers of the hosts that are meant, a divided one counts, or else the most common one.
  */
-export function sidesOf(observed: ObservedState): Side[] {
-  const reports = reachedHosts(observed).flatMap(([host, on]) => reportOf(host, on) ?? [])
-  const sorted = reports.toSorted((a, b) => a.host.localeCompare(b.host))
-  const [own = []] = [...Map.groupBy(sorted, ({ formedId }) => formedId).values()].toSorted(largestFirst)
-  const groups: Report[][] = []
-  // A member without a list joins the first group of its ID, which must be that with the longest list.
-  for (const report of own.toSorted((a, b) => b.voters.length - a.voters.length)) {
-    const group = groups.find((each) => each.every((other) => belongTogether(report, other)))
-    if (group === undefined) groups.push([report])
-    else group.push(report)
-  }
-  return groups
-    .toSorted(largestFirst)
-    .flatMap((group) => sideOf(group) ?? [])
-    .toSorted((a, b) => Number(a.isRestored) - Number(b.isRestored))
+export function sidesOf(observed: ObservedState, isMeant: (host: NodeName) => boolean = () => true): Side[] {
+  const meant = sidesByMarker(observed).filter((sides) => sides.some(({ hosts }) => hosts.some(isMeant)))
+  return meant.find((sides) => sides.length > 1) ?? meant[0] ?? []
 }
 
 /** Hides the answers of all sides but the first, so that no step counts their votes, or reads their data. */
 export function withOneSide(observed: ObservedState): ObservedState {
-  const odd = sidesOf(observed)
-    .slice(1)
+  const odd = sidesByMarker(observed)
+    .flatMap((sides) => sides.slice(1))
     .flatMap(({ hosts }) => hosts)
   return odd.reduce(
     (state, host) => withHost(state, host, ({ etcd, apart = { etcd } }) => ({ apart, etcd: etcd && noAnswer })),
@@ -78,6 +67,11 @@ export function warnOfSides(emit: Emit, observed: ObservedState): void {
   emit({ type: 'warning', code: 'other-cluster', message, next: [`to compare them: ${suggest`status`}`] })
 }
 
+/** Removes the advice of `warnOfSides`, for the command that it suggests. */
+export function withoutSidesAdvice(emit: Emit): Emit {
+  return (event) => emit(event.type === 'warning' && event.code === 'other-cluster' ? { ...event, next: [] } : event)
+}
+
 interface Report {
   host: NodeName
   formedId: string
@@ -86,6 +80,26 @@ interface Report {
   etcd: ObservedEtcd | undefined
   /** Empty unless a quorum has confirmed the list. */
   voters: string[]
+}
+
+function sidesByMarker(observed: ObservedState): Side[][] {
+  const reports = reachedHosts(observed).flatMap(([host, on]) => reportOf(host, on) ?? [])
+  const sorted = reports.toSorted((a, b) => a.host.localeCompare(b.host))
+  return [...Map.groupBy(sorted, ({ formedId }) => formedId).values()].toSorted(largestFirst).map(sidesAmong)
+}
+
+function sidesAmong(reports: readonly Report[]): Side[] {
+  const groups: Report[][] = []
+  // A member without a list joins the first group of its ID, which must be that with the longest list.
+  for (const report of reports.toSorted((a, b) => b.voters.length - a.voters.length)) {
+    const group = groups.find((each) => each.every((other) => belongTogether(report, other)))
+    if (group === undefined) groups.push([report])
+    else group.push(report)
+  }
+  return groups
+    .toSorted(largestFirst)
+    .flatMap((group) => sideOf(group) ?? [])
+    .toSorted((a, b) => Number(a.isRestored) - Number(b.isRestored))
 }
 
 function reportOf(host: NodeName, on: ReachedHost): Report | undefined {

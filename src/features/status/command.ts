@@ -1,4 +1,5 @@
 import type { ExitCode } from '#base/errors.ts'
+import { withoutSidesAdvice } from '#observe/sides.ts'
 import { machineContext } from '#session/machines.ts'
 import { withSession } from '#session/session.ts'
 import { colorsOf } from '#ui/colors.ts'
@@ -11,7 +12,7 @@ import { statusText } from './text/status-text.ts'
 
 export function status(options: StatusOptions): Promise<ExitCode> {
   return withSession({ command: 'status', stdout: 'answer' }, options, async (session) => {
-    const reading = await readStatus(session, () =>
+    const reading = await readStatus({ ...session, emit: withoutSidesAdvice(session.emit) }, () =>
       readMachines(machineContext({ ...session, options, command: 'status' })),
     )
     const sections = await loadSections()

@@ -1,6 +1,8 @@
 import { suggest } from '#base/suggest.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { otherDataOwner } from '#observe/data/data-owner.ts'
 import { sidesOf, sidesText, type Side } from '#observe/sides.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { replacement } from '../data/replacement.ts'
@@ -14,7 +16,7 @@ export function checkOneCluster(
   observed: ObservedState,
   isChanged: (host: NodeName) => boolean = () => true,
 ): Problem[] {
-  const sides = sidesOf(observed)
+  const sides = sidesOf(observed, isChanged)
   const odd = sides.filter(({ isRestored }, index) => isRestored || index > 0).flatMap(({ hosts }) => hosts)
   const [first, ...others] = sides
   if (first === undefined || !odd.some(isChanged)) return []
@@ -25,23 +27,48 @@ export function checkOneCluster(
       message: `the data was restored without etcd-deploy, so it has the new cluster ID ${first.clusterId}`,
       next: `to keep this data, with a short outage: ${recoverLine(cluster, observed, first.newest)}`,
     })
-  const running = others.flatMap(({ hosts }) => hosts).filter((host) => reached(observed, host)?.process !== undefined)
   return refusalOn(odd.join(', '), {
     ...about,
-    message: sidesText(sides),
-    next: [
-      'each side may have writes that the other lacks, whatever their revisions; the side that you give up keeps its data under another name',
-      ...(first.takesWrites && running.length > 0
-        ? [`to gain time, stop one side until its repair: ${suggest`stop --on ${running.join(',')}`}`]
-        : []),
-      ...sides.map((side) => {
-        const lost = sides.filter((other) => other !== side).flatMap(({ hosts }) => hosts)
-        const repair = side === first ? repairBeside(cluster, observed, side, lost) : undefined
-        const how = repair ?? recoverLine(cluster, observed, side.newest)
-        return `to keep the data of ${side.hosts.join(', ')}, and lose the writes that only ${lost.join(', ')} took: ${how}`
-      }),
-    ],
+    message: [sidesText(sides), ...odd.flatMap((host) => ownerText(cluster, observed, host) ?? [])].join('; '),
+    next: choices(cluster, observed, first, others),
   })
+}
+
+function choices(cluster: Cluster, observed: ObservedState, first: Side, others: readonly Side[]): string[] {
+  const hostsBeside = (side: Side): NodeName[] =>
+    [first, ...others].flatMap((each) => (each === side ? [] : each.hosts))
+  const keep = (side: Side, how = recoverLine(cluster, observed, side.newest)): string =>
+    `to keep the data of ${side.hosts.join(', ')}, and lose the writes that only ${hostsBeside(side).join(', ')} took: ${how}`
+  const odd = hostsBeside(first)
+  const repair = repairBeside(cluster, observed, first, odd)
+  const running = odd.filter((host) => reached(observed, host)?.process !== undefined)
+  const stop =
+    first.takesWrites && running.length > 0
+      ? [`to gain time, stop one side until its repair: ${suggest`stop --on ${running.join(',')}`}`]
+      : []
+  if (repair !== undefined && first.takesWrites && !others.some(({ takesWrites }) => takesWrites))
+    return [
+      `recommended: keep the data of ${first.hosts.join(', ')}, which clients use now, without an outage: ${repair}`,
+      // No probe can prove that a stopped member has never served.
+      `that only renames the data of ${odd.join(', ')}; if clients have written there since the split, the cluster lacks those writes`,
+      ...stop,
+      ...others.map((side) => `or, with an outage, ${keep(side)}`),
+    ]
+  return [
+    'each side may have writes that the other lacks, whatever their revisions; the side that you give up keeps its data under another name',
+    ...stop,
+    keep(first, repair),
+    ...others.map((side) => keep(side)),
+  ]
+}
+
+/** After a restore as root, the owner is all that keeps the member from serving as a separate cluster. */
+function ownerText(cluster: Cluster, observed: ObservedState, host: NodeName): string | undefined {
+  const on = reached(observed, host)
+  const { user } = cluster.service
+  const owner = on && otherDataOwner(clusterOn(cluster, host), on)
+  if (owner === undefined || owner.user === user) return undefined
+  return `the data of ${host} belongs to ${owner.user} instead of ${user}, which you need not correct for the repair`
 }
 
 /** Returns undefined unless the original cluster has a quorum, or gets one by a start. */

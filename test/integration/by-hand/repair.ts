@@ -37,11 +37,17 @@ export async function follow(site: Site, advice: RegExp): Promise<void> {
 
 /** As guides do it: the snapshot stays in the data directory, and the member becomes a cluster of its own. */
 export async function restoreByHand(host: NodeName): Promise<void> {
+  await restoreAsRoot(host)
+  await hostOutput(host, 'chown -R etcd: /var/lib/etcd/member && systemctl start etcd')
+  expect(await hostOutput(host, `${ownEtcdctl} put only-on-${host} yes`)).toBe('OK\n')
+}
+
+/** Leaves the member stopped, with data that belongs to root. */
+export async function restoreAsRoot(host: NodeName): Promise<void> {
   await hostOutput(
     host,
     `set -e; cd /var/lib/etcd; ${ownEtcdctl} snapshot save backup.db; systemctl stop etcd
      /opt/etcd/bin/etcdutl snapshot restore backup.db --data-dir new
-     rm -r member; mv new/member .; rmdir new; chown -R etcd: member; systemctl start etcd`,
+     rm -r member; mv new/member .; rmdir new`,
   )
-  expect(await hostOutput(host, `${ownEtcdctl} put only-on-${host} yes`)).toBe('OK\n')
 }

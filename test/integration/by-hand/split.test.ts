@@ -2,10 +2,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { hostOutput } from '../../lab/lab.ts'
 import { long, three } from '../recovery/lost-quorum.ts'
+import { ownEtcdctl } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectEnd } from '../support/restores.ts'
+import { expectDone } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
-import { expectRepair, follow, restoreByHand } from './repair.ts'
+import { expectRepair, follow, restoreAsRoot, restoreByHand } from './repair.ts'
 
 let site: Site
 
@@ -35,4 +37,21 @@ test('recover gives all hosts the data of a member that was started with --force
     `set -e; echo ETCD_FORCE_NEW_CLUSTER=true >>/etc/etcd/etcd.env; systemctl restart etcd; sed -i '$d' /etc/etcd/etcd.env`,
   )
   await expectRepair(site, /^recover --from node3/, ['node3'])
+})
+
+test('status recommends to replace a member that was restored as root and never started', long, async () => {
+  await restoreAsRoot('node3')
+  const { stdout, stderr } = await site.run('status')
+  expect(stdout).toMatch(/belongs to root.*"recommended: [^"]*member replace node3/)
+  expect(stdout + stderr).not.toContain('to compare them')
+  await expectRepair(site, /^member replace node3/, ['node1', 'node2'])
+})
+
+test('recover can keep the data of such a member instead', long, async () => {
+  await hostOutput('node2', 'etcdctl put state restored')
+  await restoreAsRoot('node2')
+  await hostOutput('node1', `${ownEtcdctl} put state later`)
+  await follow(site, /^recover --from node2/)
+  expect(await hostOutput('node1', 'etcdctl get state --print-value-only')).toBe('restored\n')
+  await expectDone(site.run('status'))
 })

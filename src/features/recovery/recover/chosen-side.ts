@@ -1,5 +1,6 @@
 import type { NodeName } from '#inventory/model.ts'
 import { sidesOf } from '#observe/sides.ts'
+import { reached } from '#observe/state.ts'
 import { droppedNodes } from '#preflight/data/newer.ts'
 import type { Situation } from '../restore/situation.ts'
 
@@ -9,7 +10,11 @@ import type { Situation } from '../restore/situation.ts'
  */
 export function chosenSide({ session, observed, survivors, earlier }: Situation, from = ''): NodeName[] | undefined {
   if (!survivors.includes(from)) return undefined
-  const sides = sidesOf(observed)
+  const marker = reached(observed, from)?.formed?.clusterId
+  const sides = sidesOf(
+    observed,
+    (host) => marker === undefined || reached(observed, host)?.formed?.clusterId === marker,
+  )
   if (sides.length > 1 || sides[0]?.isRestored === true)
     return sides.find(({ hosts }) => hosts.includes(from))?.hosts ?? [from]
   const dropped = droppedNodes(session.cluster, observed)
