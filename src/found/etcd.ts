@@ -14,6 +14,8 @@ export interface FoundEtcd extends Omit<FoundProcess, 'certificates'> {
   certificates: readonly CertificateFile[]
   /** The names of the containers of its static Pod. */
   containers?: readonly string[]
+  /** The `resources.limits` of its static Pod, such as `memory`. */
+  podLimits?: Readonly<Record<string, string>>
   /** Why no etcdctl could be lent to a host without one. */
   lendingError?: string
 }
@@ -31,11 +33,14 @@ export async function foundEtcd(process: FoundProcess): Promise<FoundEtcd> {
   const wal =
     named === undefined || absolute(process, named) === absolute(process, `${data}/member/wal`) ? undefined : named
   const settings = wal === undefined ? others : { ...others, 'wal-dir': wal }
+  const containers = process.starter.kind === 'manifest' ? await containersIn(process.pod ?? '') : []
+  const limits = Object.entries(containers[0]?.resources?.limits ?? {})
   return {
     ...process,
     settings,
     data: process.isHidden === true ? absolute(process, data) : process.data,
-    containers: process.starter.kind === 'manifest' ? await containersIn(process.pod ?? '') : [],
+    containers: containers.map((each) => String(each?.name)),
+    podLimits: Object.fromEntries(limits.map(([resource, limit]) => [resource, String(limit)])),
     dataDir: absolute(process, data),
     walDir: wal === undefined ? undefined : absolute(process, wal),
     certificates: process.certificates.flatMap(({ path, text }) => {
@@ -45,11 +50,13 @@ export async function foundEtcd(process: FoundProcess): Promise<FoundEtcd> {
   }
 }
 
-async function containersIn(manifest: string): Promise<string[]> {
+type Container = { name?: unknown; resources?: { limits?: object | null } | null } | null
+
+async function containersIn(manifest: string): Promise<Container[]> {
   const { parseDocument } = await import('yaml')
   const pod = parseDocument(manifest).toJS() as { spec?: { containers?: unknown } } | null
   const containers = pod?.spec?.containers
-  return Array.isArray(containers) ? containers.map((each: { name?: unknown } | null) => String(each?.name)) : []
+  return Array.isArray(containers) ? (containers as Container[]) : []
 }
 
 /** etcd takes relative paths from its working directory. */

@@ -16,6 +16,7 @@ import { binariesOf, withBinaries } from './inventory/binaries-option.ts'
 import { inventoryOf, inventoryText } from './inventory/inventory-of.ts'
 import { usableInventory } from './inventory/valid-inventory.ts'
 import { examineHosts } from './obstacles/examine-hosts.ts'
+import { expiredPeers } from './obstacles/expired-peers.ts'
 import { hostNotes } from './obstacles/host-obstacles.ts'
 import { needLines, needsOf } from './obstacles/needs.ts'
 import { obstaclesTo } from './obstacles/obstacles.ts'
@@ -103,9 +104,13 @@ async function writeFound(
   await createInventory(file, inventoryText(raw, how), cluster)
   const needs = needsOf(survey, new Date())
   const differences = compared.flatMap((each) => each.differences)
-  const obstacles = compared.flatMap((each) => each.obstacles)
+  const etcds = new Map(survey.members.flatMap(({ entry, etcd }) => (etcd ? [[entry.name, etcd]] : [])))
+  const obstacles = [
+    ...compared.flatMap((each) => each.obstacles),
+    ...expiredPeers(etcds, { memberCount: survey.members.length }, new Date()),
+  ]
   const json = { ...adoptJson(survey, [...obstaclesTo(survey, new Date()), ...obstacles], file, differences), needs }
-  const notes = hostNotes(new Map(survey.members.flatMap(({ entry, etcd }) => (etcd ? [[entry.name, etcd]] : []))))
+  const notes = hostNotes(etcds)
   return { json, lines: [...reportLines(survey, json), ...authNotes(survey, auth), ...needLines(needs), ...notes] }
 }
 

@@ -16,6 +16,7 @@ import { adopting } from '../change.ts'
 import { askForConsent, withAccepted, type ConsentOptions } from '../differences/consent.ts'
 import { accessOption, compareMembers, futurePki } from '../differences/differences.ts'
 import { compareDirectories } from '../differences/directories.ts'
+import { expiredPeers } from '../obstacles/expired-peers.ts'
 import { checkFoundHosts } from '../obstacles/preflight.ts'
 import { foundCas } from '../survey/found-cas.ts'
 import { obstaclesOf, pairsOf } from '../survey/found-members.ts'
@@ -114,7 +115,11 @@ async function decide(
   const pki = futurePki(cluster, [...all.values()], { store, given })
   const compared = [compareMembers(cluster, pairs, pki), compareDirectories(cluster, etcds, observed)]
   const differences = compared.flatMap((each) => each.differences)
-  const obstacles = compared.flatMap((each) => each.obstacles)
+  const renewed = pki.canIssue && open.length === 1 ? open[0] : undefined
+  const obstacles = [
+    ...compared.flatMap((each) => each.obstacles),
+    ...expiredPeers(all, { memberCount: cluster.nodes.length, renewed }, new Date()),
+  ]
   const finish = suggest`adopt --convert ${differences.some(({ access }) => access !== undefined) && accessOption}`
   return {
     record:

@@ -1,7 +1,7 @@
 import { noColors } from '#ui/colors.ts'
 import { table } from '#ui/table.ts'
 import { wrap } from '#ui/text.ts'
-import { accessOption, ignoredNow, overriddenNow, type Difference } from './differences.ts'
+import { accessOption, ignoredByEtcd, overriddenByConfigFile, type Difference } from './differences.ts'
 
 type Shown = Omit<Difference, 'access'> & { access?: string | boolean }
 
@@ -33,8 +33,8 @@ export function differenceLines(differences: readonly Shown[], count: number): s
 }
 
 const reasonsToLeaveOut = new Map([
-  [ignoredNow, 'this release of etcd is not known to read them'],
-  [overriddenNow, 'the configuration file overrides all flags and variables'],
+  [ignoredByEtcd, 'this release of etcd is not known to read them'],
+  [overriddenByConfigFile, 'the configuration file overrides all flags and variables'],
 ])
 
 const columns = [

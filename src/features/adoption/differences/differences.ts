@@ -16,6 +16,7 @@ import { unkeptSettings } from '../obstacles/unkept.ts'
 import { foundCas, type FoundCa } from '../survey/found-cas.ts'
 import { versionOf, type Survey } from '../survey/survey.ts'
 import { effectsOf, flagEffect, type Effect } from './effects.ts'
+import { podDifferences } from './pod.ts'
 import { runningLater, runningNow, type FuturePki, type ReadMember } from './running.ts'
 import { unitDifferences } from './unit.ts'
 
@@ -58,9 +59,10 @@ export function compareMembers(
       return [
         ...changed,
         ...unitDifferences(cluster, node, member.etcd),
+        ...podDifferences(cluster, node, member.etcd),
         ...editedFile(node, member.etcd),
-        ...leftOut(ignored, ignoredNow),
-        ...leftOut(overridden, overriddenNow),
+        ...leftOut(ignored, ignoredByEtcd),
+        ...leftOut(overridden, overriddenByConfigFile),
       ]
     }),
     obstacles: pairs.flatMap(({ node, member }) => unkeptSettings(cluster, node, member)),
@@ -103,8 +105,8 @@ function editedFile({ name }: Node, { configAgeS, upS }: FoundEtcd): Difference[
   return [{ member: name, subject: 'configuration or CA file', now, after, access: 'other' }]
 }
 
-export const ignoredNow = 'ignored by etcd'
-export const overriddenNow = 'ignored beside its configuration file'
+export const ignoredByEtcd = 'ignored by etcd'
+export const overriddenByConfigFile = 'ignored beside its configuration file'
 
 export const newCa = 'a new CA'
 

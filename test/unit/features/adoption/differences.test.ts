@@ -266,3 +266,13 @@ test('a server certificate whose CA is not on the host is an obstacle', async ()
   const { obstacles } = await secured({}, { certificates: files.certificates.slice(1) })
   expect(obstacles.map(({ message }) => message)).toEqual([expect.stringContaining('was not found on its host')])
 })
+
+test('the limits of a static Pod are listed', async () => {
+  const pod =
+    'spec: { containers: [{ name: etcd, resources: { requests: { cpu: 1 }, limits: { cpu: 2, memory: 4Gi } } }] }'
+  const { differences } = await plain({}, { starter: { kind: 'manifest', file: '/m.yaml' }, pod })
+  expect(differences).toMatchObject([
+    { subject: 'cpu limit of the Pod', now: '2', after: 'not set; service.dropIn can set CPUQuota=' },
+    { subject: 'memory limit of the Pod', now: '4Gi', after: 'not set; service.dropIn can set MemoryMax=' },
+  ])
+})

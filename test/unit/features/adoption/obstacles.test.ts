@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest'
 
 import { DeployError } from '#base/errors.ts'
+import { expiredPeers } from '#features/adoption/obstacles/expired-peers.ts'
 import { obstaclesTo } from '#features/adoption/obstacles/obstacles.ts'
 import type { Survey, SurveyedMember } from '#features/adoption/survey/survey.ts'
+import { newCa, started, tlsFiles, usualFlags } from './compared.ts'
 import { found, survey } from './samples.ts'
 
 function messages(of: Survey): string[] {
@@ -46,4 +48,18 @@ test.each([
   expect(obstacle?.message).toContain(message)
   expect(obstacle?.next).toContain('delete the new inventory, and run adopt again with --nodes s1=ADDRESS')
   expect(obstacle?.next.includes('member remove')).toBe(mayBeLost)
+})
+
+test.each([
+  [29, { memberCount: 3 }, 0],
+  [31, { memberCount: 3 }, 1],
+  [31, { memberCount: 1 }, 0],
+  [31, { memberCount: 3, renewed: 's1' }, 0],
+  [31, { memberCount: 3, renewed: 's2' }, 1],
+])('after %i days and with %j, a peer certificate for 30 days gives %i obstacles', async (days, conversion, count) => {
+  const files = await tlsFiles(await newCa('found'), ['10.0.0.1'])
+  const { etcd = expect.fail() } = await started(1, usualFlags(1, 'https'), files)
+  expect(expiredPeers(new Map([['s1', etcd]]), conversion, new Date(Date.now() + days * 86_400_000))).toHaveLength(
+    count,
+  )
 })
