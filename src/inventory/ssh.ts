@@ -31,8 +31,8 @@ export function sshTarget(node: string, address: string, all: Options, own: Opti
   const target = {
     host: options.host ?? address,
     ...loginOf(options, at),
-    ...optional('password', secretSource(options.password, label(who, 'password'), at)),
-    ...optional('passphrase', secretSource(options.passphrase, label(passphraseLabel(options), 'passphrase'), at)),
+    ...keyIfDefined('password', secretSource(options.password, label(who, 'password'), at)),
+    ...keyIfDefined('passphrase', secretSource(options.passphrase, label(passphraseLabel(options), 'passphrase'), at)),
     sudo: sudoOf(options, label(`sudo password of ${user}`, 'sudo'), at),
     defaulted: missingKeysOf(options),
   }
@@ -53,8 +53,8 @@ function jumpTarget(jump: Jump, behind: Options, at: Surroundings): SshTarget {
   return {
     host: own.host,
     ...loginOf(options, at),
-    ...optional('password', secretSource(own.password, `SSH password of ${name}`, at)),
-    ...optional('passphrase', secretSource(options.passphrase, passphraseLabel(options), at)),
+    ...keyIfDefined('password', secretSource(own.password, `SSH password of ${name}`, at)),
+    ...keyIfDefined('passphrase', secretSource(options.passphrase, passphraseLabel(options), at)),
     jump: [],
     sudo: false,
     // An inherited `config` does not count as a default, because an OpenSSH configuration cannot override its own path.
@@ -92,7 +92,7 @@ function agentOf(agent: Options['agent'], at: Surroundings): SshTarget['agent'] 
 function sudoOf({ sudo, user }: Options, label: string, at: Surroundings): SshTarget['sudo'] {
   if (sudo === false) return false
   if (sudo === undefined || sudo === true) return sudo === undefined && user === 'root' ? false : {}
-  return { ...optional('password', secretSource(sudo.password, label, at)) }
+  return { ...keyIfDefined('password', secretSource(sudo.password, label, at)) }
 }
 
 function passphraseLabel({ key }: Options): string {
@@ -104,7 +104,7 @@ function missingKeysOf(options: Options): SshKey[] {
   return keys.filter((key) => options[key] === undefined)
 }
 
-function optional<Key extends string, Value>(key: Key, value: Value | undefined): { [K in Key]?: Value } {
+function keyIfDefined<Key extends string, Value>(key: Key, value: Value | undefined): { [K in Key]?: Value } {
   return (value === undefined ? {} : { [key]: value }) as { [K in Key]?: Value }
 }
 

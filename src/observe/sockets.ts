@@ -23,7 +23,7 @@ export function socketsIn(lines: readonly string[]): Socket[] {
     const [local, remote] = [placeIn(from), placeIn(to)]
     if (local === undefined || remote === undefined) return []
     const next = lines[index + 1] ?? ''
-    const ends = { id: idOf(local, remote), local, remote }
+    const ends = { id: connectionId(local, remote), local, remote }
     return {
       ...ends,
       isOpen: state === 'ESTAB',
@@ -34,7 +34,7 @@ export function socketsIn(lines: readonly string[]): Socket[] {
   })
 }
 
-export function idOf(from: Place, to: Place): string {
+export function connectionId(from: Place, to: Place): string {
   return `${from.address} ${from.port} ${to.address} ${to.port}`
 }
 

@@ -13,21 +13,14 @@ export interface Diagnosis {
 
 /**
  * Finds the cause of a failed start in the log of etcd and systemd. The result is only shown to the user, and no
- * decision may depend on it, as the wording of logs changes with each release.
+ * decision may depend on it, as the wording of logs changes with each release. Pass the log through `withoutClients` first.
  */
-export function diagnose(log: string, member: FailedMember): Diagnosis | undefined {
-  const journal = log
-    .split('\n')
-    .filter((line) => !rejectedClient.test(line))
-    .join('\n')
+export function diagnose(journal: string, member: FailedMember): Diagnosis | undefined {
   const found = table.find(({ pattern }) => pattern.test(journal))
   if (found === undefined) return undefined
   const { pattern, code, reason, next } = found
   return { code, reason, next: typeof next === 'string' ? next : next(member, pattern.exec(journal) ?? []) }
 }
-
-/** A rejected client is no fault of the member, unless it is our own health check. */
-const rejectedClient = /rejected connection on client endpoint.{2,4}remote-addr": ?"(?!127\.0\.0\.1:|\[::1\]:)/
 
 /**
  * The rule allows the whole directory, because trust in single files can end with the next upgrade. It has the number

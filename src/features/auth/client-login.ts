@@ -1,6 +1,6 @@
 import { logsInByCertificate } from '#deployed/login/layout.ts'
 import { clientPrograms, type ClientProgram, type ProgramName } from '#etcd/client-programs.ts'
-import { statusNeedsRoot, statusOpenSince, stricterSince } from '#etcd/releases/root-calls.ts'
+import { statusNeedsRoot, statusOpenSince, morePermissionChecksSince } from '#etcd/releases/root-calls.ts'
 import { isSince } from '#etcd/settings/flags.ts'
 import { root } from '#inventory/auth-names.ts'
 import type { Auth, Cluster } from '#inventory/model.ts'
@@ -84,7 +84,9 @@ function rightsLacking(
     return [`${program} logs in as ${user}: add this user to auth.users${compacts ? ", with roles: ['root']" : ''}`]
   if (roles.includes(root)) return []
   if (compacts) {
-    const when = isSince(stricterSince, version) ? '' : ` in etcd ${stricterSince.join(', ')} and later`
+    const when = isSince(morePermissionChecksSince, version)
+      ? ''
+      : ` in etcd ${morePermissionChecksSince.join(', ')} and later`
     return [
       `${program} cannot compact the history without the role root${when}, so the database fills up: add 'root' to the roles of ${user}`,
     ]

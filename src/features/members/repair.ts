@@ -21,15 +21,14 @@ import { integrityProblems } from '#session/stages/same-data.ts'
 
 /** Refuses a replacement if the remaining members' data differs, because the new member may copy any of them. */
 export function checkRemaining(hashes: Hashes, name: NodeName, observed: ObservedState): Problem[] {
-  const all = compareHashes(hashes)
+  // During the alarm CORRUPT, no member is healthy, but each one that runs has a hash.
+  const isDown = hashes.members.some((each) => each.name === name && 'why' in each)
+  const all = integrityOf(hashes, isDown ? name : undefined)
   const remaining = compareHashes({ ...hashes, members: hashes.members.filter((each) => each.name !== name) })
   const isUnproven = remaining.members.some((each) => each.hash === null && isHealthy(reached(observed, each.name)))
   const isSuspect = hasDifferences(all) || isCorrupt(observed)
   if (!hasDifferences(remaining) && !(isSuspect && isUnproven)) return []
-  // During the alarm CORRUPT, no member is healthy, but each one that runs has a hash.
-  const isDown = hashes.members.some((each) => each.name === name && 'why' in each)
-  const { next } = integrityOf(hashes, isDown ? name : undefined)
-  return integrityProblems({ ...all, next }, `${name} cannot be replaced, as it could get wrong data: ${all.message}`)
+  return integrityProblems(all, `${name} cannot be replaced, as it could get wrong data: ${all.message}`)
 }
 
 /** Replaces the member, then clears the alarm CORRUPT if all members have the same data. */

@@ -64,20 +64,20 @@ export async function joinOf(
     },
     change: { ...joining?.change, joins: name, ...(learner && { leaves: learner }) },
     stages: (usual) => {
-      const stages = usual.map((stage) => (joining ? forNewMemberOnly(stage, joining) : withoutDowngrade(stage)))
+      const stages = usual.map(withoutDowngrade).map((stage) => (joining ? forNewMemberOnly(stage, joining) : stage))
       return learner === undefined ? stages : afterRemoval(learner.id, stages, `the learner ${learner.name}`)
     },
     note: joining?.note?.(name),
   }
 }
 
-/** After `etcdctl downgrade enable`, etcd lets no member of the present release join. */
+/** etcd admits no member while a downgrade is enabled. A suspended downgrade enables it again when it resumes. */
 function withoutDowngrade(stage: EtcdStage): EtcdStage {
   return { ...stage, steps: stage.steps.flatMap((step) => (step === addMember ? [endDowngrade, step] : step)) }
 }
 
-/** Besides `addMember`, these steps may run on other hosts: they change etcd's member list, or mark a formed cluster. */
-const forWholeCluster = new Set([removalStepName, promote.name, rememberFormed.name])
+/** Besides `addMember`, these steps may run on other hosts: they change etcd's own state, or mark a formed cluster. */
+const forWholeCluster = new Set([removalStepName, endDowngrade.name, promote.name, rememberFormed.name])
 
 /** Only the suspended operation may change the files of the other members. */
 function forNewMemberOnly(stage: EtcdStage, { add = (step) => [step] }: JoinRules): EtcdStage {

@@ -13,6 +13,7 @@ import { activeAlarms } from '#observe/active-alarms.ts'
 import { askCluster, memberToAsk, type ClusterAnswers } from '#observe/ask-cluster.ts'
 import { membersWithoutQuorum } from '#observe/data/known-members.ts'
 import { observeHosts, type ObserveContext } from '#observe/hosts.ts'
+import { withoutClients } from '#observe/log-without-clients.ts'
 import { logFileOf } from '#observe/member-log.ts'
 import { isHealthy, isLeaderless } from '#observe/members.ts'
 import { readRejectedSources } from '#observe/network/rejected-sources.ts'
@@ -43,7 +44,6 @@ import type { StatusReading } from './reading.ts'
 import { recordedVoters } from './recorded-voters.ts'
 import { readSections, type SectionReadings } from './sections.ts'
 import { readSlowDisks } from './slow-disks.ts'
-import { withoutClients } from './without-clients.ts'
 
 /**
  * Reads the hosts and the ports of all members in parallel, then asks one healthy member for cluster-wide data. It
@@ -241,7 +241,9 @@ export async function readJournals(
     }
     const options = { what: 'read the journal', signal, timeoutMs: 5000 }
     const result = await runScript(connection.host, script, options).catch(() => undefined)
-    return [[name, withoutClients(lastStarts(result?.stdout ?? ''), addresses, isLeaderless(on))]]
+    return [
+      [name, withoutClients(lastStarts(result?.stdout ?? ''), { hosts: addresses, hasAnswered: isLeaderless(on) })],
+    ]
   })
   return new Map((await Promise.all(read)).flat())
 }

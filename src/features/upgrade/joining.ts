@@ -7,7 +7,6 @@ import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { appliedCluster } from '#session/applied.ts'
 import type { JoinRules } from '#session/operation/recorded.ts'
 import type { Session } from '#session/session.ts'
-import { endDowngrade } from './downgrade.ts'
 import { withRelease } from './edit-release.ts'
 import { upgradeProbe } from './probe.ts'
 import { wayRecorded, type UpgradePath } from './upgrade-path.ts'
@@ -37,10 +36,7 @@ export async function joiningUpgrade(
   })
   return {
     change: { mixesReleases: true, probes: [upgradeProbe], clusterDuring },
-    // etcd admits no member while a downgrade is enabled. The resumed operation enables it again if it must.
-    ...(way.downgrade !== undefined && {
-      add: (step) => [endDowngrade, atLeast(version, '3.6') ? step : afterDowngradeCheck(step)],
-    }),
+    ...(way.downgrade !== undefined && !atLeast(version, '3.6') && { add: (step) => [afterDowngradeCheck(step)] }),
     note: (name) => `${name} joins with etcd ${version}, which other members run`,
   }
 }

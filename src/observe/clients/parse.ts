@@ -1,7 +1,7 @@
 import { plainWord } from '#base/plain-word.ts'
 import type { Node, NodeName } from '#inventory/model.ts'
 import { isLoopback } from '#inventory/network/urls.ts'
-import { idOf, socketsIn, type Place } from '../sockets.ts'
+import { connectionId, socketsIn, type Place } from '../sockets.ts'
 import { addressIn } from './address.ts'
 import { parseNotes, type ClientNotes } from './notes.ts'
 import { rejectionIn, type Rejection } from './rejections.ts'
@@ -98,7 +98,7 @@ function connectionsAt(host: Host, hosts: readonly Host[]): ClientConnection[] {
   const ports = clientPorts(host.node)
   return host.sockets.flatMap(({ local, remote, details }): ClientConnection | [] => {
     if (!ports.includes(local.port) || !details.includes('bytes_received:')) return []
-    const connection = { id: idOf(remote, local), member: host.node.name, endpoint: local }
+    const connection = { id: connectionId(remote, local), member: host.node.name, endpoint: local }
     const origin = originOf(remote.address, host, hosts)
     if (origin === undefined) return { ...connection, address: remote.address }
     if (origin !== host && origin.hasSockets && !origin.programs.has(connection.id))

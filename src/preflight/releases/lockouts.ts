@@ -2,7 +2,7 @@ import { DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
 import { clientPrograms, type ProgramName } from '#etcd/client-programs.ts'
-import { statusNeedsRoot, statusOpenSince, stricterSince } from '#etcd/releases/root-calls.ts'
+import { statusNeedsRoot, statusOpenSince, morePermissionChecksSince } from '#etcd/releases/root-calls.ts'
 import { isSince } from '#etcd/settings/flags.ts'
 import type { Auth, AuthUser } from '#inventory/model.ts'
 import { usersOfProgram } from '#inventory/program-users.ts'
@@ -28,7 +28,7 @@ interface Lockout {
   next: () => string
 }
 
-const isStricter = (version: string): boolean => isSince(stricterSince, version)
+const isStricter = (version: string): boolean => isSince(morePermissionChecksSince, version)
 
 const lockouts: readonly Lockout[] = [
   {

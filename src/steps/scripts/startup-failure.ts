@@ -3,6 +3,7 @@ import { suggest } from '#base/suggest.ts'
 import { diagnose, type Diagnosis } from '#deployed/service/diagnosis.ts'
 import { scriptFailure } from '#engine/script-failure.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
+import { withoutClients } from '#observe/log-without-clients.ts'
 import { addressOf } from '#observe/network/peer-connections.ts'
 
 /** Converts the output of report.sh into an error. */
@@ -29,7 +30,7 @@ export function memberFailure(
           "to wait longer: ssh: { timeouts: { start: '30m' } } in the inventory",
         ],
       }
-    const found = diagnose(`${journal}\n${report}`, { name: host, canBeReplaced })
+    const found = diagnose(`${withoutClients(journal)}\n${report}`, { name: host, canBeReplaced })
     const hasCrashed = /^ActiveState=(failed|inactive)$/m.test(report) || /^NRestarts=[1-9]/m.test(report)
     const symptom = hasCrashed ? 'its process ended' : `it was not healthy after ${patience}`
     const peers = unreachedPeers(host, stdout)

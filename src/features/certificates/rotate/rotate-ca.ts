@@ -29,7 +29,7 @@ import type { RotateOptions } from './command.ts'
 import { rotationName } from './operation-name.ts'
 import { doneText, finishLine, reportRotation, runRotation, storeOf, type Rotation } from './run-rotation.ts'
 import { hasBegunRotation, unrecordedRotation } from './unrecorded.ts'
-import { beganAt, checkWayBack, expiryOf, type Expiry } from './way-back.ts'
+import { oldCaGeneration, checkWayBack, expiryOf, type Expiry } from './way-back.ts'
 
 /** Runs a CA rotation to its next pause. `pki/` and the hosts show the current stage. `--abort` has its own stages. */
 export async function rotateCaOf(session: Session, options: RotateOptions): Promise<ExitCode> {
@@ -68,7 +68,7 @@ function confirmRotation(store: PkiStore, claim: OperationRecord, options: Rotat
   // A rollback never turns forward again.
   const isRollback = announced?.['direction'] === 'back'
   const isForward = args.direction !== 'back' && (options.continue === true ? isUnfinished : knowsTarget)
-  const from = isLastStage ? args.from : beganAt(store, undefined)
+  const from = isLastStage ? args.from : oldCaGeneration(store, undefined)
   return confirmedIf(options.abort === true || isRollback || isForward, {
     args: { from, ...(isRollback && { direction: 'back' }) },
     told,
@@ -94,7 +94,7 @@ async function decide(
     return undefined
   }
   const aborting = options.abort === true || rotationArgs(own).direction === 'back'
-  const from = beganAt(store, own)
+  const from = oldCaGeneration(store, own)
   const expiry = expiryOf(store, from, hostsClockMs(observed, Date.now(), cluster.tls.leafDays))
   const handedOut = store.issued.some(
     ({ ca, kind, name }) => ca === store.next && kind === 'client' && name !== adminName,

@@ -13,7 +13,7 @@ import { caTargetOf } from './ca-stages.ts'
  */
 export type Expiry = 'CA' | 'certificates' | 'keyless'
 
-export function beganAt(store: PkiStore, own: OperationRecord | undefined): number {
+export function oldCaGeneration(store: PkiStore, own: OperationRecord | undefined): number {
   return rotationArgs(own).from ?? store.trusted[0] ?? store.generation
 }
 
@@ -55,7 +55,7 @@ export function checkWayBack(store: PkiStore, from: number, { abort }: { abort?:
 }
 
 export function canGoBack(store: PkiStore, record: OperationRecord): boolean {
-  const from = beganAt(store, record)
+  const from = oldCaGeneration(store, record)
   // A host can claim any number.
   if (!store.authorities.some(({ generation }) => generation === from)) return true
   return checkWayBack(store, from, { abort: true }, expiryOf(store, from, Date.now())).length === 0

@@ -8,6 +8,7 @@ import { scriptFailure } from '#engine/script-failure.ts'
 import { task } from '#engine/task.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { databaseFile } from '#observe/data/stored-database.ts'
 import type { Session } from '#session/session.ts'
 import { receiveSnapshot, SourceFailed } from '#transfer/receive.ts'
 
@@ -44,7 +45,7 @@ export async function copyDatabase(
 }
 
 export function databaseOf(cluster: Cluster, name: NodeName): string {
-  return `${clusterOn(cluster, name).paths.data}/member/snap/db`
+  return databaseFile(clusterOn(cluster, name))
 }
 
 export function copyPath({ cluster, state }: Session, clusterId: string, name: string): string {

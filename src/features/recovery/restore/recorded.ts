@@ -6,7 +6,7 @@ import type { Cluster } from '#inventory/model.ts'
 import type { ReplacedLines } from '#inventory/source/replaced-lines.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import type { RecordedMember } from '#pki/state.ts'
-import { optional, ownObject } from '#session/operation/arguments.ts'
+import { absentIfInvalid, ownObject } from '#session/operation/arguments.ts'
 import { finishLine, nothingChanged, type RecordedOperation } from '#session/operation/recorded.ts'
 import type { RecordedLocks } from '../locks/decide.ts'
 import type { HostFile } from '../on-hosts/host-file.ts'
@@ -16,52 +16,54 @@ import { survivorsOf } from './members.ts'
 /** The arguments in the operation record of `recover` and `snapshot restore`. */
 const schema = z.object({
   /** The ID of the cluster that is replaced. Absent if there was none. */
-  clusterId: optional(z.string()),
+  clusterId: absentIfInvalid(z.string()),
   gone: z.array(ownObject<RecordedMember>()).catch([]),
   survivors: z.array(z.string()).catch([]),
   /** The members of the new cluster, as `initial-cluster` has them. */
   members: z.string().catch(''),
   /** The chosen data. Absent in the record that an older release has written for `snapshot restore`. */
-  source: optional(ownObject<Pick<DataFile, 'label' | 'revision'> & Partial<DataFile>>()),
+  source: absentIfInvalid(ownObject<Pick<DataFile, 'label' | 'revision'> & Partial<DataFile>>()),
   /** Where that data lies, if only the member of this host is restored, and the others join it. */
-  onHost: optional(ownObject<HostFile>()),
+  onHost: absentIfInvalid(ownObject<HostFile>()),
   /** A file that stays on its host during the outage, and is downloaded once the cluster is complete. */
-  copy: optional(ownObject<Copy>()),
+  copy: absentIfInvalid(ownObject<Copy>()),
   /** The data of a new cluster that had served before it lost a host. It takes the place of `source`. */
-  rescued: optional(ownObject<DataFile>()),
+  rescued: absentIfInvalid(ownObject<DataFile>()),
   /** The amount by which the revision is raised. It must be the same on all members. */
-  raise: optional(z.number()),
+  raise: absentIfInvalid(z.number()),
   /** The node, backup or file that the user has named. */
-  from: optional(z.string()),
+  from: absentIfInvalid(z.string()),
   /** The hosts on the side of `from`, if the cluster was divided. */
-  side: optional(z.array(z.string())),
+  side: absentIfInvalid(z.array(z.string())),
   /** The directory and the moment for which the command has chosen `from`. */
-  asked: optional(z.string()),
+  asked: absentIfInvalid(z.string()),
   /** The cluster ID that the user has chosen among the copies in `from`. */
-  ofCopies: optional(z.string()),
+  ofCopies: absentIfInvalid(z.string()),
   /** The user has declined the journal. */
-  withoutJournal: optional(z.literal(true)),
+  withoutJournal: absentIfInvalid(z.literal(true)),
   /**
    * The databases with the users of the replaced cluster, and whether it had authentication on, if that is known.
    * `ended`: the databases that `down` has left.
    */
   oldUsers:
-    optional(ownObject<{ databases: HostFile[]; ended?: HostFile[] | undefined; wasOn?: boolean | undefined }>()),
+    absentIfInvalid(
+      ownObject<{ databases: HostFile[]; ended?: HostFile[] | undefined; wasOn?: boolean | undefined }>(),
+    ),
   /** The user wants the users and the authentication that the data has. */
-  hasOldAuth: optional(z.literal(true)),
+  hasOldAuth: absentIfInvalid(z.literal(true)),
   /** Absent if the data keeps all its leases. */
-  locks: optional(ownObject<RecordedLocks>()),
+  locks: absentIfInvalid(ownObject<RecordedLocks>()),
   /** The data or the replaced cluster has the keys of Patroni. */
-  hasPatroni: optional(z.literal(true)),
+  hasPatroni: absentIfInvalid(z.literal(true)),
   /** For how long etcd stays down before the new cluster is formed, because Vault was running. */
-  vaultWaitS: optional(z.number()),
+  vaultWaitS: absentIfInvalid(z.number()),
   /** `pki/` did not exist before. */
-  hasNewCa: optional(z.literal(true)),
+  hasNewCa: absentIfInvalid(z.literal(true)),
   /** The operation that was unfinished before. `--abort` brings its record back. */
-  replaced: optional(ownObject<OperationRecord>()),
-  edit: optional(ownObject<ReplacedLines>()),
+  replaced: absentIfInvalid(ownObject<OperationRecord>()),
+  edit: absentIfInvalid(ownObject<ReplacedLines>()),
   /** The checksum of the data, where `source` is absent. */
-  sha256: optional(z.string()),
+  sha256: absentIfInvalid(z.string()),
 })
 
 export type Restoration = z.infer<typeof schema>

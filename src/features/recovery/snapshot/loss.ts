@@ -25,9 +25,11 @@ export function lossText({ restored, present, changes, now }: Loss): string {
       ? 'the keys were not compared'
       : `keys that are lost: ${changes.lost}, that get an older value: ${changes.reverted}, that come back: ${changes.returning}`
   const isSame = changes !== undefined && changes.lost + changes.reverted + changes.returning === 0
+  const data = `the data goes from ${from} to ${dataText(restored)}`
   // The comparison covers only keys and values.
-  const what = isSame ? 'no key changes, but changes of leases' : 'all writes'
-  return `${what} since ${since} will be lost: the data goes from ${from} to ${dataText(restored)}; ${keys}`
+  return isSame
+    ? `all keys keep their values, but any changes to leases since ${since} will be lost: ${data}`
+    : `all writes since ${since} will be lost: ${data}; ${keys}`
 }
 
 function dataText({ revision, keys }: Data): string {

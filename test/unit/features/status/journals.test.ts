@@ -2,7 +2,9 @@ import { expect, test } from 'vitest'
 
 import { diagnose } from '#deployed/service/diagnosis.ts'
 import { lastStarts } from '#features/status/read.ts'
-import { withoutClients } from '#features/status/without-clients.ts'
+import { withoutClients } from '#observe/log-without-clients.ts'
+import { memberFailure } from '#steps/scripts/startup-failure.ts'
+import { cluster } from '../../observe/samples.ts'
 
 const starting = 'Starting etcd.service - etcd member node1 of cluster prod...\n'
 const ran = `${starting}dial tcp 10.0.0.2:2380: connection refused\nStopped etcd.service - etcd member node1 of cluster prod.\n`
@@ -30,6 +32,14 @@ test.each([
 ])('judges a rejected connection%s from %s (the member has answered: %s)', (side, address, hasAnswered, code) => {
   const log = `{"level":"warn","msg":"rejected connection${side}","remote-addr":"${address}:1","error":"remote error: tls: bad certificate"}\ndial tcp: i/o timeout`
   expect(
-    diagnose(withoutClients(log, new Set(['10.0.0.2']), hasAnswered), { name: 'node1', canBeReplaced: true })?.code,
+    diagnose(withoutClients(log, { hosts: new Set(['10.0.0.2']), hasAnswered }), { name: 'node1', canBeReplaced: true })
+      ?.code,
   ).toBe(code)
+})
+
+test('a rejected client is not the cause of a failed start', () => {
+  const log = '{"msg":"rejected connection on client endpoint","remote-addr":"10.0.0.9:1","error":"i/o timeout"}'
+  const explain = memberFailure(cluster(), cluster().nodes[0] ?? expect.fail(), 'start', true)
+  const stdout = `#@ report\nActiveState=failed\n#@ journal\n${log}`
+  expect(explain({ stdout, stderr: '', code: 1 }).code).toBe('start-failed')
 })

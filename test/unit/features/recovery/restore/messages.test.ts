@@ -31,5 +31,7 @@ test.each([
 test('a restore of the same keys does not claim that all writes are lost', () => {
   const restored = { kind: 'backup', time: undefined, revision: 9 } as const
   const changes = { lost: 0, reverted: 0, returning: 0 }
-  expect(lossText({ restored, present: { revision: 9 }, changes, now: new Date() })).toMatch(/^no key changes, but/)
+  expect(lossText({ restored, present: { revision: 9 }, changes, now: new Date() })).toBe(
+    'all keys keep their values, but any changes to leases since the snapshot will be lost: the data goes from revision 9 to revision 9',
+  )
 })
