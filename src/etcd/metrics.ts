@@ -1,11 +1,11 @@
 /** Values from a member's `/metrics` that etcdctl does not print. Missing ones are undefined. */
 export interface MemberMetrics {
+  /** The requests that have failed as they do without a login or a permission, since the start of the process. */
+  refusedRequests?: number
   /**
    * The number of working connections to each peer, by member ID. Unlike `/health`, it also shows one-way failures.
    * etcd 3.3 has no such metric.
    */
-  /** The requests that have failed as they do without a login or a permission, since the start of the process. */
-  refusedRequests?: number
   activePeers: ReadonlyMap<string, number>
   /** Unlike the status, it needs no login. */
   version?: string | undefined

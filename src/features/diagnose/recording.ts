@@ -193,8 +193,6 @@ export const recordingSchema = z.object({
   compactsItself: z.boolean(),
   /** The machines to which the inventory delivers the certificate of a client. */
   deliveries: list(z.object({ client: word, machine: word }), 10_000),
-  /** The addresses of these machines. Absent in recordings of 1.2.0 and earlier. */
-  clientAddresses: list(address, 10_000).optional(),
   /** The end of the first `up`, if the history begins with it. */
   createdAtMs: time.optional(),
   /** Begins with the last command before the period, which may have stopped the cluster. */

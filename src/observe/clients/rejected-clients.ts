@@ -36,8 +36,11 @@ export function rejectedClients(reading: ClientReading, former: ReadonlySet<stri
     if (reading.atMs - lastMs > silentMs || (rounds === 1 && !isFormer)) return []
     if (mayBeProbe(last) && !persists && (isConnected || !isFormer)) return []
     const isNamed = reading.delivered?.has(address) === true
-    // If the client at an address works, a caller without a certificate is another program, such as a health check.
-    const isKnown = isConnected ? !mayBeProbe(last) : isFormer || isNamed || ofOurCertificates.has(reason)
+    // The inventory's clients have certificates. A caller without one may be a monitor on the same machine, unless the
+    // client that was connected from there is gone.
+    const isKnown = mayBeProbe(last)
+      ? isFormer && !isConnected
+      : isConnected || isFormer || isNamed || ofOurCertificates.has(reason)
     const members = [...new Set(attempts.map(({ member }) => member))].toSorted()
     return { address, reason, members, lastMs, persists, isKnown, serverName }
   })
@@ -51,6 +54,11 @@ export function rejectedClients(reading: ClientReading, former: ReadonlySet<stri
 
 export function mayBeProbe({ reason }: { reason: RejectionReason }): boolean {
   return explainRejection(reason).mayBeProbe
+}
+
+/** Is equal for the repeated attempts of one caller at one member. */
+export function callerOf({ member, address, reason }: LoggedRejection): string {
+  return `${member} ${address} ${reason}`
 }
 
 /** The log names no issuer of an expired certificate. To miss an expired client is the worse mistake. */

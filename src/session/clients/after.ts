@@ -9,7 +9,7 @@ import type { WatchedStep, Watching } from './before.ts'
 import { connectionsHit } from './cut.ts'
 import { clientsText, maxShown, namesAt, needsOf, rejectedWarning } from './text.ts'
 import { verdictOn, type Verdict } from './verdict.ts'
-import { writeNotes } from './write-notes.ts'
+import { noteLost } from './write-notes.ts'
 
 /**
  * Waits for the clients that were connected before the steps of a command, and names those that are not back. The exit
@@ -53,16 +53,7 @@ export async function reportClients(steps: readonly WatchedStep[]): Promise<Exit
         `to check again: ${suggest`status`}`,
       ],
     })
-  const lost = [...cutOff.map(({ address }) => address), ...missing]
-  const connected = new Set(reading.connections.map(({ address }) => address))
-  const at = new Date().toISOString()
-  await writeNotes(session, reading, (notes) => ({
-    pauses: notes.pauses,
-    lost: [
-      ...lost.map((address) => ({ address, at })),
-      ...notes.lost.filter(({ address }) => !lost.includes(address) && !connected.has(address)),
-    ].slice(0, 100),
-  }))
+  await noteLost(session, reading, [...cutOff.map(({ address }) => address), ...missing])
   const hasHarmed = cutOff.some(({ reason }) => reason !== cut?.intends) || steps.some((step) => step.hasBrokenLogins)
   return hasHarmed ? exitCode.differs : exitCode.done
 }

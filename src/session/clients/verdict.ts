@@ -1,5 +1,5 @@
 import type { ClientConnection, ClientReading } from '#observe/clients/parse.ts'
-import { mayBeProbe, rejectedClients, type RejectedClient } from '#observe/clients/rejected-clients.ts'
+import { callerOf, mayBeProbe, rejectedClients, type RejectedClient } from '#observe/clients/rejected-clients.ts'
 
 /** The readings around a step. */
 export interface Readings {
@@ -36,10 +36,13 @@ export function verdictOn({ before, after, hasCut, awaited }: Readings): Verdict
   const earlier = new Set(
     already.filter((each) => !mayBeProbe(each) || !expected.has(each.address)).map(({ address }) => address),
   )
-  const monitors = new Set(already.filter(mayBeProbe).map(({ address, reason }) => `${address} ${reason}`))
+  const probes = new Set(already.filter(mayBeProbe).map(({ address, reason }) => `${address} ${reason}`))
+  // A caller that further members begin to reject is a client, for which an earlier run may have paused.
+  const monitors = new Set(
+    first.rejections.filter(({ address, reason }) => probes.has(`${address} ${reason}`)).map(callerOf),
+  )
   const rejections = now.rejections.filter(
-    ({ atMs, address, reason }) =>
-      !monitors.has(`${address} ${reason}`) && (atMs > first.atMs || !expected.has(address)),
+    (each) => !monitors.has(callerOf(each)) && (each.atMs > first.atMs || !expected.has(each.address)),
   )
   const connections = now.connections.filter(({ address }) => back.has(address))
   const suspects = rejectedClients({ ...now, rejections, connections }, expected).filter(
@@ -48,11 +51,13 @@ export function verdictOn({ before, after, hasCut, awaited }: Readings): Verdict
   )
   // The command itself may have reloaded a client after its last rejection.
   const isFresh = ({ lastMs }: RejectedClient): boolean => lastMs > ended.atMs
+  // Unlike `status`, a step knows that the rejections have begun with it, so a caller without a certificate counts too.
+  const isNamedAndAway = (address: string): boolean => now.delivered?.has(address) === true && !back.has(address)
   const rejected = suspects
     .filter((client) => isFresh(client) || isGone(client.address))
     .map((client) => ({
       ...client,
-      isKnown: client.isKnown || expected.has(client.address),
+      isKnown: client.isKnown || expected.has(client.address) || isNamedAndAway(client.address),
       isNew: isGone(client.address) || !earlier.has(client.address),
     }))
   const since = Map.groupBy(

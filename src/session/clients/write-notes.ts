@@ -12,7 +12,7 @@ import type { Session } from '../session.ts'
  * is no error.
  */
 export async function writeNotes(
-  { cluster, connections, signal }: Pick<Session, 'cluster' | 'connections' | 'signal'>,
+  { cluster, connections, signal }: Writing,
   reading: ClientReading,
   edit: (notes: ClientNotes, member: NodeName) => ClientNotes,
 ): Promise<void> {
@@ -26,6 +26,21 @@ export async function writeNotes(
   await Promise.allSettled(writes)
   signal.throwIfAborted()
 }
+
+/** Notes the clients that a command has cut off, for `status`, and forgets those that are back. */
+export function noteLost(session: Writing, reading: ClientReading, lost: readonly string[]): Promise<void> {
+  const connected = new Set(reading.connections.map(({ address }) => address))
+  const at = new Date().toISOString()
+  return writeNotes(session, reading, (notes) => ({
+    pauses: notes.pauses,
+    lost: [
+      ...lost.map((address) => ({ address, at })),
+      ...notes.lost.filter(({ address }) => !lost.includes(address) && !connected.has(address)),
+    ].slice(0, 100),
+  }))
+}
+
+type Writing = Pick<Session, 'cluster' | 'connections' | 'signal'>
 
 function scriptFor(path: string, { pauses, lost }: ClientNotes): Script {
   if (pauses.length + lost.length === 0) return { text: 'rm -f -- "$1"', args: [path], changes: true }

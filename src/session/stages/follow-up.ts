@@ -14,7 +14,7 @@ export interface FollowUp {
     facts: { observed: ObservedState; reissued: readonly string[] },
   ): Promise<Wave<unknown>[]>
   apply(session: Session, options: ChangeOptions, observed: ObservedState): Promise<unknown>
-  /** Runs instead of `apply` if an earlier follow-up has failed. */
+  /** Runs instead of `apply` if an earlier follow-up has failed, or the stages have paused for a client. */
   afterFailure?(session: Session, options: ChangeOptions): Promise<unknown>
 }
 

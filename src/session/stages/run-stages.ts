@@ -19,6 +19,7 @@ import type { ChangeRun } from './cluster-change.ts'
 import { openProvider } from './etcd-provider.ts'
 import { recordSecrets } from './replaced-secrets.ts'
 import { inputsOf, readSecrets, withOptionalFiles, withReadableSecrets } from './step-inputs.ts'
+import { stoppingAtHarm } from './stop-at-harm.ts'
 
 export interface Running extends ChangeRun, Pick<RunContext, 'atPause'> {
   intent?: Intent
@@ -44,7 +45,9 @@ export async function runStages(
   const opened = await openProvider(session, { ...(operation && { operation }), uses, ...change })
   // An operation knows best what its stages mean for clients.
   const careful = intent === undefined ? askingBeforeCuttingClients(opened, stages, session) : opened
-  const provider = askingBeforeDowntime(askingBeforeOlderFiles(careful, stages, session), stages, session, options)
+  // `--continue` and `--no-pause` say that the clients are ready.
+  const watching = pauses === undefined ? stoppingAtHarm(careful, session, intent !== undefined) : careful
+  const provider = askingBeforeDowntime(askingBeforeOlderFiles(watching, stages, session), stages, session, options)
   const work = { stages, provider, intent, pauses, atPause }
   const outcome = await applyStages(session, work, options).catch(async (error: unknown) => {
     if (intent !== undefined && !session.signal.aborted) await warnOfUnfinished(session)

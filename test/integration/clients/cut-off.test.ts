@@ -9,8 +9,7 @@ import { clientStatus, clientWarnings } from './verdicts.ts'
 
 const { address } = labHost('node4')
 const urlOf = (name: NodeName): string => `https://${labHost(name).address}:2379`
-const ca = '--cacert /etc/app/ca.crt'
-const files = `${ca} --cert /etc/app/app.crt --key /etc/app/app.key`
+const files = '--cacert /etc/app/ca.crt --cert /etc/app/app.crt --key /etc/app/app.key'
 const patience = { timeout: 90_000, interval: 2000 }
 const fine = { code: 0, warnings: '' }
 let site: Site
@@ -33,12 +32,12 @@ afterAll(async () => {
   await labReset([...members, 'node4'])
 })
 
-test('status names a client without a certificate, but no health check', async () => {
+test('status names a client without the CA, but no health check', async () => {
   const checks = members.map((name) => `: </dev/tcp/${labHost(name).address}/2379`).join('; ')
   await startOn('node4', 'checks', `while :; do ${checks}; sleep 1; done`)
-  await startOn('node4', 'app', `while :; do app --endpoints ${urlOf('node2')} ${ca} get a; done`)
+  await startOn('node4', 'app', `while :; do app --endpoints ${urlOf('node2')} get a; done`)
   const warnings = expect.stringMatching(
-    `^client-rejected: the client ${address} .* to node2: it sends no certificate`,
+    `^client-rejected: the client ${address} .* to node2: it does not accept the member's certificate`,
   ) as string
   await expect.poll(() => clientStatus(site), patience).toEqual({ code: 4, warnings })
   await hostOutput('node4', 'systemctl stop app')

@@ -11,7 +11,6 @@ import { observeMembers } from '#found/observe-members.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { activeAlarms } from '#observe/active-alarms.ts'
-import { deliveredClients } from '#observe/clients/delivered.ts'
 import { compactsItself } from '#observe/data/compactor.ts'
 import { membersWithoutQuorum, unstartedVoters } from '#observe/data/known-members.ts'
 import { logFileOf } from '#observe/member-log.ts'
@@ -104,7 +103,6 @@ export async function collect(connected: Session, period: Period): Promise<Recor
       client: plainWord(cluster.tls.clients[client]?.cn || client),
       machine: plainWord(machine.name),
     })),
-    clientAddresses: [...(await deliveredClients(cluster)).keys()],
     createdAtMs: history[0]?.command === 'up' ? history[0].endedMs : undefined,
     history: history
       .filter(({ atMs }, at) => atMs <= untilMs && (history[at + 1]?.atMs ?? Infinity) >= sinceMs)

@@ -14,8 +14,9 @@ const from = (fromHost: string, isAtClientPort: boolean) =>
 test.each([
   ['a client that backs off',              100,  { rejections: attempts('distrusts-member', backoff), delivered }, 'client-rejected!'],
   ['a client at its longest backoff',      440,  { rejections: attempts('expired', [5, 110, 240, 350]) }, 'client-rejected!'],
-  ['a client without a certificate',       100,  { rejections: attempts('no-certificate', backoff, allMembers), delivered }, 'client-rejected!'],
-  ['a script that speaks http',            100,  { rejections: attempts('no-tls', steady), delivered }, 'client-rejected!'],
+  ['a lost client without a certificate',  100,  { rejections: attempts('no-certificate', backoff, allMembers), lost }, 'client-rejected!'],
+  ['a monitor beside a nightly job',       100,  { rejections: attempts('no-certificate', steady), delivered }, 'client-rejected'],
+  ['an http check beside a nightly job',   100,  { rejections: attempts('no-tls', steady), delivered }, 'client-rejected'],
   ['a client on the host of a member',     100,  { rejections: from('node2', true), delivered }, 'client-rejected!'],
   ['one mistyped etcdctl',                 100,  { rejections: attempts('unknown-ca', [94, 95, 96.6, 99]), delivered }, 'client-rejected'],
   ['unrelated single attempts',            300,  { rejections: attempts('revoked', [20, 200, 230, 299], allMembers) }, ''],

@@ -46,7 +46,7 @@ test.each<[string, Line[], string[]]>([
   ['an error', [[1, 100, 'warning', { ...odd, level: 'error' }]], ['unexplained-warning node1']],
   ['the errors of a stop', [...restart(1, 100, 102), [1, 100.1, 'warning', { ...odd, level: 'error' }]], []],
   ['health checks', every(2, 50, [1, 100, 'port-probe', odd]), []],
-  ['a port scan', [[1, 100, 'client-rejected', { address: '10.0.0.9', name: 'no-tls' }]], []],
+  ['a port scan', [[1, 100, 'client-rejected', { address: '10.0.0.9', name: 'no-tls' }]], ['client-rejected node1']],
   ['a client without TLS', every(5, 3, [1, 100, 'client-rejected', { address: '10.0.0.9', name: 'no-tls' }]), ['client-rejected node1']],
   ['an alarm that has ended', [...everywhere(100, 'alarm', { name: 'NOSPACE' }), ...everywhere(200, 'alarm-end', { name: 'NOSPACE' })], ['alarm']],
 ])('the log of %s', async (_, lines, expected) => {
@@ -180,6 +180,6 @@ test('a monitor is reported, but is no failure and hides none', async () => {
   const recording = await withLog(monitor)
   expect(conclude(recording).findings).toMatchObject([{ code: 'client-rejected', grave: false }])
   expect(codeOf(recording)).toBe(0)
-  expect(codeOf({ ...recording, clientAddresses: ['10.0.0.9'] })).toBe(4)
+  expect(codeOf(await withLog(monitor.slice(0, 1)))).toBe(0)
   expect(codeOf(await withLog([...monitor, [1, 150, 'warning', { ...odd, level: 'error' }]]))).toBe(4)
 })

@@ -63,3 +63,14 @@ test('a program is missing although another one on its host is back', () => {
     'missing, so far',
   )
 })
+
+test('a client that one member has rejected is no monitor when the others begin to reject it', () => {
+  const earlier = attempts('no-certificate', [0, 1, 3, 6, 9])
+  const now = readingAt(31, { rejections: [...earlier, ...attempts('no-certificate', [30.5], ['node2'])] })
+  expect(judge(readingAt(10, { connections: back, rejections: earlier }), now)).toBe('cut off')
+})
+
+test('a step cuts off a caller without a certificate on the machine of a client', () => {
+  const now = readingAt(31, { rejections: attempts('no-certificate', [20, 23, 26, 30.5]), delivered })
+  expect(judge(readingAt(10), now)).toBe('cut off')
+})
