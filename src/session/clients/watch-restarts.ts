@@ -2,7 +2,6 @@ import { DeployError, exitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { NodeName } from '#inventory/model.ts'
 import type { ClientReading } from '#observe/clients/parse.ts'
-import { rejectedAfterRestart } from './after-restart.ts'
 import type { WatchedStep } from './before.ts'
 import { clientsText, maxShown, rejectedWarning } from './text.ts'
 import { noteLost } from './write-notes.ts'
@@ -51,6 +50,7 @@ export function watchRestarts(
 
   async function pauseIfRejected(left: string): Promise<void> {
     const { cluster, emit } = session
+    const { rejectedAfterRestart } = await import('./after-restart.ts')
     const { rejected, reading: now } = await rejectedAfterRestart(session, { ...reading, rejections }, restarted)
     if (rejected.length === 0) return
     for (const client of rejected.slice(0, maxShown))

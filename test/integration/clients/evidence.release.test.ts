@@ -61,11 +61,6 @@ test(
     ])
     // A busy machine adds true findings of its own.
     expect([run.code, complete]).toEqual([findings.length === callers.length ? 0 : 4, false])
-    console.log(
-      'DEBUG',
-      run.code,
-      findings.map(({ code, message }) => code + message),
-    )
     await expect
       .poll(() => clientStatus(site), patience)
       .toEqual({ code: 0, warnings: containing(`a caller at ${address}`) })
@@ -95,8 +90,7 @@ test('status does not blame the certificate of a member that is cut off, and has
   await startOn('node4', 'app', `while :; do app --endpoints ${urlOf('node2')} --command-timeout 1s get a; done`)
   await expect.poll(() => hostOutput('node2', 'journalctl -u etcd --since -3s'), patience).toContain('bad certificate')
   const { code, stdout } = await site.run('status')
-  console.log('DEBUG', stdout.replaceAll(/\s+/g, ' '))
-  expect(code).toBe(4)
+  expect([code, stdout]).toEqual([1, containing('check that the peer port is open')])
   expect(stdout).not.toContain('a certificate does not match')
 })
 
@@ -145,9 +139,7 @@ test('a new user stops etcd3 for Node.js until its restart, as up says', long, a
   expect(eventText(await expectEnd(site.run('up'), 0, /run-end/))).not.toMatch(/JSON gateway|client-keeps-old-token/)
 
   site.edit({ auth: { roles, users: { ...users, other: { roles: [] } } } })
-  const run = await site.run('up')
-  console.log('DEBUG', run.code, clientWarnings(run))
-  await expectEnd(Promise.resolve(run), run.code ?? 0, /client-keeps-old-token.*with a password \(app\).*etcd3/)
+  await expectEnd(site.run('up'), 4, /client-keeps-old-token.*with a password \(app\).*etcd3/)
   await expect.poll(answer, patience).toContain('revision of auth store is old')
   await startOn('node4', 'app', service)
   await expect.poll(answer, patience).toBe('stored\n')

@@ -4,6 +4,7 @@ import { addressIn } from '#observe/clients/address.ts'
 import { rejectionIn } from '#observe/clients/rejections.ts'
 import { sum } from '../numbers.ts'
 import type { EventKind, LogEvent } from '../recording.ts'
+import { consoleAsJson } from './console-format.ts'
 import { prefixOf } from './prefix.ts'
 import { fixedMessage, knownError, levelOf } from './warning-text.ts'
 
@@ -16,7 +17,7 @@ type Field = (name: string) => string | undefined
  */
 export function eventsInLine(line: string, isWarning = false): LogEvent[] {
   const [head = '', stamp] = /^(\d{4}-\S+T\S+) (?:std(?:err|out) [FP]|\S+ \S+:) /.exec(line) ?? []
-  const body = line.slice(head.length)
+  const body = consoleAsJson(line.slice(head.length))
   const isJson = body.startsWith('{"level"')
   const ofJson: Field = (name) => (isJson ? jsonField(body, name) : undefined)
   // A stalled disk also delays the journal, so etcd's own time is the better one.

@@ -36,6 +36,9 @@ const slow = (request: string): string => json('apply request took too long', { 
 
 // oxfmt-ignore
 test.each([
+  [`${journal}2026-03-01T03:00:12.500000Z\twarn\tembed/config_logging.go:194\trejected connection on client endpoint\t{"remote-addr": "10.0.0.9:5", "server-name": "", "error": "tls: client didn't provide a certificate"}`, { kind: 'client-rejected', address: '10.0.0.9', name: 'no-certificate' }],
+  [`${journal}2026-03-01T03:00:12.500000Z\tinfo\traft\tv3@v3.6.0/node.go:370\traft.node: cd34 elected leader ab12 at term 2`, { kind: 'leader', peer: 'ab12', number: 2 }],
+  ['2026-03-01T03:00:12.500000Z\twarn\ttxn/util.go:93\tapply request took too long\t{"took": "2s", "prefix": "read-only range ", "request": "key:\\"/a/b', { kind: 'slow-request', operation: 'read', tookMs: 2000, prefix: '/a/' }],
   [`${journal}sync duration of 4.1s, expected less than 1s`, { kind: 'slow-fsync', tookMs: 4100 }],
   [`${journal}2026-03-01 03:00:12.500000 W | rafthttp: lost the TCP streaming connection with peer ab12 (stream Message reader)`, { kind: 'peer-lost', peer: 'ab12' }],
   [String.raw`${journal}read-only range request "key:\"/a/b/\" range_end:\"/a/b0\" " with result "range_response_count:9 size:70" took too long (2s) to execute`, { operation: 'read', prefix: '/a/b/', keys: 9, bytes: 70, tookMs: 2000 }],
