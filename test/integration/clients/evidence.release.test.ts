@@ -88,7 +88,8 @@ test('status does not blame the certificate of a member that is cut off, and has
   await cutPort('node2', 2380)
   // Without the CA, this client distrusts the member, so that the newest lines of the log are about certificates.
   await startOn('node4', 'app', `while :; do app --endpoints ${urlOf('node2')} --command-timeout 1s get a; done`)
-  await expect.poll(() => hostOutput('node2', 'journalctl -u etcd --since -3s'), patience).toContain('bad certificate')
+  for (const logged of ['i/o timeout', 'bad certificate'])
+    await expect.poll(() => hostOutput('node2', 'journalctl -u etcd --since -3s'), patience).toContain(logged)
   const { code, stdout } = await site.run('status')
   expect([code, stdout]).toEqual([1, containing('check that the peer port is open')])
   expect(stdout).not.toContain('a certificate does not match')
