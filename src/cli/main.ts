@@ -10,6 +10,11 @@ export async function main(args: readonly string[]): Promise<number> {
   // If a reader closes the pipe (`| head`), a run that changes hosts must continue.
   process.stdout.on('error', reportUnlessClosed)
   process.stderr.on('error', () => {})
+  // A serial console reports a size of 0, as does `script` or `ssh -tt` in a job.
+  for (const terminal of [process.stdout, process.stderr].filter(({ isTTY }) => isTTY)) {
+    terminal.columns ||= 80
+    terminal.rows ||= 24
+  }
   const [{ program }, { readCommandLine }, { setTypedCommand }] = await Promise.all([
     import('./program.ts'),
     import('./command-line.ts'),

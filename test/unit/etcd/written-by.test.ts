@@ -29,7 +29,11 @@ const revisions = [
 test('each change of the files on hosts has its own revision', () => {
   const texts = [
     cluster({ tls: { mode: 'mutual' } }),
-    cluster({ version: '3.4.45', paths: { wal: '/srv/wal' }, service: { dropIn: ['CPUWeight=500', 'After=data.mount'], gomaxprocs: 2 } }),
+    cluster({
+      version: '3.4.45',
+      paths: { wal: '/srv/wal' },
+      service: { dropIn: ['CPUWeight=500', 'After=data.mount'], gomaxprocs: 2 },
+    }),
   ].flatMap((all) =>
     all.nodes.slice(0, 1).flatMap((node) => {
       const of = clusterOn(all, node)
