@@ -78,6 +78,6 @@ export function whyOpen({ id, fileHash, keptFor }: Test, results: Results, sourc
   if (entry === undefined) return 'never run'
   if (entry.outcome !== 'passed') return entry.outcome === 'unstable' ? 'passed only when repeated' : entry.outcome
   if (entry.fileHash !== fileHash) return 'changed since it passed'
-  const isKept = keptFor !== undefined && entry.version === keptFor
+  const isKept = keptFor !== undefined && entry.version === keptFor && entry.source !== 'mixed'
   return entry.source === source || isKept ? undefined : 'passed on another source'
 }

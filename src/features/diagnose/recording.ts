@@ -193,6 +193,8 @@ export const recordingSchema = z.object({
   compactsItself: z.boolean(),
   /** The machines to which the inventory delivers the certificate of a client. */
   deliveries: list(z.object({ client: word, machine: word }), 10_000),
+  /** The clients that a command has recently cut off. Absent in recordings of 1.2.0 and earlier. */
+  cutOffClients: list(address, 10_000).optional(),
   /** The end of the first `up`, if the history begins with it. */
   createdAtMs: time.optional(),
   /** Begins with the last command before the period, which may have stopped the cluster. */

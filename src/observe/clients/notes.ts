@@ -32,6 +32,12 @@ export function notesPath(cluster: Cluster): string {
   return `${layoutOf(cluster).stateDir}/clients.json`
 }
 
+/** Returns the addresses of the clients that a command has cut off within this time, by default a day. */
+export function recentlyLost({ notes, atMs }: { notes: ReadonlyMap<string, ClientNotes>; atMs: number }, withinMs = 86_400_000): Set<string> {
+  const noted = [...notes.values()].flatMap(({ lost }) => lost)
+  return new Set(noted.filter(({ at }) => atMs - Date.parse(at) < withinMs).map(({ address }) => address))
+}
+
 export function parseNotes(text: string): ClientNotes {
   return parseJson(schema, text) ?? { pauses: [], lost: [] }
 }

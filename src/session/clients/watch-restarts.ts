@@ -1,7 +1,8 @@
 import { DeployError, exitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { NodeName } from '#inventory/model.ts'
-import type { ClientReading } from '#observe/clients/parse.ts'
+import { recentlyLost } from '#observe/clients/notes.ts'
+import { mayBeProbe } from '#observe/clients/rejected-clients.ts'
 import type { WatchedStep } from './before.ts'
 import { clientsText, maxShown, rejectedWarning } from './text.ts'
 import { noteLost } from './write-notes.ts'
@@ -28,11 +29,17 @@ export function watchRestarts(
   { isOperation, on }: { isOperation: boolean; on?: ReadonlySet<NodeName> | undefined },
 ): ((members: readonly RunningMember[]) => Promise<void>) | undefined {
   // A cut with `hits` only closes endpoints, where no member logs a rejection.
-  if (cut === undefined || cut.hits !== undefined || reading.connections.length === 0) return undefined
-  if (isResumed(reading, atFirst)) return undefined
-  // An earlier process may have had the same settings, in an attempt that the user has undone.
-  const rejections = reading.rejections.filter(({ member, atMs }) =>
-    atFirst.some(({ name, startedMs }) => name === member && atMs > startedMs),
+  if (cut === undefined || cut.hits !== undefined) return undefined
+  const named = recentlyLost(reading)
+  const isResumed = atFirst.some(({ isOutdated }) => !isOutdated)
+  const isWatched = ({ address }: { address: string }): boolean => !isResumed || !named.has(address)
+  const connections = reading.connections.filter(isWatched)
+  if (connections.length === 0) return undefined
+  // An earlier process may have had the same settings, in an attempt that the user has undone. So it excuses only monitors.
+  const rejections = reading.rejections.filter(
+    (each) =>
+      (mayBeProbe(each) && !named.has(each.address)) ||
+      atFirst.some(({ name, startedMs }) => name === each.member && each.atMs > startedMs),
   )
   const due = new Set(atFirst.filter(({ isOutdated }) => isOutdated).map(({ name }) => name))
   const restarted: NodeName[] = []
@@ -40,23 +47,25 @@ export function watchRestarts(
   let verdict = Promise.resolve()
   return (members) => {
     const done = members.filter(({ name, isOutdated }) => due.has(name) && !isOutdated && !restarted.includes(name))
-    restarted.push(...done.map(({ name }) => name))
     const left = members.filter(({ name, isOutdated }) => isOutdated && on?.has(name) !== false)
     // The restart of an unhealthy member may be its repair.
-    if (done.length > 0 && left.length > 0 && left.every(({ isHealthy }) => isHealthy))
+    if (done.length > 0 && left.length > 0 && left.every(({ isHealthy }) => isHealthy)) {
+      restarted.push(...done.map(({ name }) => name))
       verdict = pauseIfRejected(left.map(({ name }) => name).join(', '))
+    }
     return verdict
   }
 
   async function pauseIfRejected(left: string): Promise<void> {
     const { cluster, emit } = session
     const { rejectedAfterRestart } = await import('./after-restart.ts')
-    const { rejected, reading: now } = await rejectedAfterRestart(session, { ...reading, rejections }, restarted)
+    const after = await rejectedAfterRestart(session, { ...reading, connections, rejections }, restarted)
+    const rejected = after.rejected.filter(isWatched)
     if (rejected.length === 0) return
     for (const client of rejected.slice(0, maxShown))
       emit({ type: 'warning', ...rejectedWarning(cluster, client, reading.connections) })
     const addresses = rejected.map(({ address }) => address)
-    await noteLost(session, now, addresses)
+    await noteLost(session, after.reading, [...new Set([...addresses, ...(isResumed ? named : [])])])
     emit({ type: 'pause', stage: `the restart of ${restarted.join(', ')}`, message: 'fix the rejected clients' })
     throw new PausedForClients({
       code: 'client-rejected',
@@ -68,13 +77,4 @@ export function watchRestarts(
       ],
     })
   }
-}
-
-/** An earlier run has restarted only some members, and has named one of these clients. */
-function isResumed({ notes, connections, rejections }: ClientReading, members: readonly RunningMember[]): boolean {
-  const named = new Set([...notes.values()].flatMap(({ lost }) => lost).map(({ address }) => address))
-  return (
-    members.some(({ isOutdated }) => !isOutdated) &&
-    [...connections, ...rejections].some(({ address }) => named.has(address))
-  )
 }

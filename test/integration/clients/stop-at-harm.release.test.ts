@@ -51,6 +51,9 @@ test('up pauses while members still serve a client, and can go back or continue'
   const rest = summaryOf(await expectEnd(site.run('up'), 4, /client-rejected/))
   expect([...first, ...rest.restarted].toSorted()).toEqual(members)
   await expect.poll(async () => (await clientStatus(site)).code, patience).toBe(4)
+  const diagnosis = await site.run('diagnose')
+  expect(diagnosis.stdout).toContain(`the client at ${address}`)
+  expect(diagnosis.code).toBe(4)
 })
 
 test('the last stage of a CA rotation pauses for a client with a copy of its old certificate', long, async () => {

@@ -1,5 +1,6 @@
 import { suggest } from '#base/suggest.ts'
 import type { Cluster } from '#inventory/model.ts'
+import { recentlyLost } from '#observe/clients/notes.ts'
 import type { ClientReading } from '#observe/clients/parse.ts'
 import { readClients } from '#observe/clients/read.ts'
 import { rejectedClients } from '#observe/clients/rejected-clients.ts'
@@ -23,15 +24,12 @@ export const rejectedClientsSection: StatusSection<object, ClientReading> = {
 }
 
 export function clientWarnings(cluster: Cluster, reading: ClientReading): StatusWarning[] {
-  const { connections, notes, atMs, unread } = reading
-  const noted = [...notes.values()].flatMap(({ lost }) => lost)
-  const lostWithin = (ms: number): Set<string> =>
-    new Set(noted.filter(({ at }) => atMs - Date.parse(at) < ms).map(({ address }) => address))
-  const cutOff = lostWithin(dayMs)
+  const { connections, unread } = reading
+  const cutOff = recentlyLost(reading)
   const rejected = rejectedClients(reading, cutOff)
   const active = new Set([...connections, ...rejected].map(({ address }) => address))
   // A client may be connected to a member whose connections are unknown.
-  const missing = unread.connections.length > 0 ? [] : [...lostWithin(hourMs)].filter((each) => !active.has(each))
+  const missing = unread.connections.length > 0 ? [] : [...recentlyLost(reading, hourMs)].filter((each) => !active.has(each))
   const warnings = rejected.slice(0, maxShown).map((client): StatusWarning => {
     const needsAttention = client.isKnown && (client.persists || cutOff.has(client.address))
     return {
@@ -53,4 +51,3 @@ export function clientWarnings(cluster: Cluster, reading: ClientReading): Status
 }
 
 const hourMs = 3_600_000
-const dayMs = 24 * hourMs

@@ -11,6 +11,8 @@ import { observeMembers } from '#found/observe-members.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { activeAlarms } from '#observe/active-alarms.ts'
+import { recentlyLost } from '#observe/clients/notes.ts'
+import { readClients } from '#observe/clients/read.ts'
 import { compactsItself } from '#observe/data/compactor.ts'
 import { membersWithoutQuorum, unstartedVoters } from '#observe/data/known-members.ts'
 import { logFileOf } from '#observe/member-log.ts'
@@ -78,6 +80,7 @@ export async function collect(connected: Session, period: Period): Promise<Recor
   await testClientPorts(visits)
   const clusterIds = new Set(reachedHosts(observed).flatMap(([, { etcd }]) => etcd?.clusterId ?? []))
   const unstarted = unstartedVoters(await membersWithoutQuorum(session, observed))
+  const hasRejected = visits.some(({ record }) => record.events.some(({ kind }) => kind === 'client-rejected'))
   const alarms = activeAlarms(observed)
   const corrupt = alarms.filter(({ kind }) => kind === 'CORRUPT')
   return {
@@ -103,6 +106,7 @@ export async function collect(connected: Session, period: Period): Promise<Recor
       client: plainWord(cluster.tls.clients[client]?.cn || client),
       machine: plainWord(machine.name),
     })),
+    cutOffClients: hasRejected ? [...recentlyLost(await readClients(session, 'if-needed'))] : undefined,
     createdAtMs: history[0]?.command === 'up' ? history[0].endedMs : undefined,
     history: history
       .filter(({ atMs }, at) => atMs <= untilMs && (history[at + 1]?.atMs ?? Infinity) >= sinceMs)

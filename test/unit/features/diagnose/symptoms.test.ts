@@ -180,6 +180,7 @@ test('a monitor is reported, but is no failure and hides none', async () => {
   const recording = await withLog(monitor)
   expect(conclude(recording).findings).toMatchObject([{ code: 'client-rejected', grave: false }])
   expect(codeOf(recording)).toBe(0)
+  expect(codeOf({ ...recording, cutOffClients: ['10.0.0.9'] })).toBe(4)
   expect(codeOf(await withLog(monitor.slice(0, 1)))).toBe(0)
   expect(codeOf(await withLog([...monitor, [1, 150, 'warning', { ...odd, level: 'error' }]]))).toBe(4)
 })

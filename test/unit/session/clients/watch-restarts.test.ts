@@ -36,7 +36,7 @@ function setUp(reading: ClientReading, answers: (() => string)[], current: strin
   const check = watchRestarts(step, members(current), { isOperation: false })
   const after = async (...restarted: string[]): Promise<unknown> =>
     check?.(members([...current, ...restarted])).catch((error: unknown) => error)
-  return { run, after }
+  return { run, after, check }
 }
 
 test.each([
@@ -59,6 +59,7 @@ test.each([
   ['a client that stays away', connected, [silent]],
   ['a monitor beside a client that returns', connected, [rejected, rejected, back]],
   ['a caller that was rejected all along', rejectedAt(60), [rejected]],
+  ['a monitor from before the last restart', rejectedAt(40), [rejected]],
   ['a stranger', connected, [() => hostAnswer([], [line('10.0.0.77')])]],
 ])('does not pause for %s', async (_, before, answers) => {
   expect(await setUp(before, answers).after('node1')).toBeUndefined()
@@ -73,6 +74,20 @@ test.each([
   const { run, after } = setUp(before, [rejected], current)
   expect(await after(...restarted)).toBeUndefined()
   expect(run).not.toHaveBeenCalled()
+})
+
+test.each([
+  ['another client', { address: '10.0.0.77', at: new Date(0).toISOString() }],
+  ['this client, days ago', { address: app, at: '1969-12-01T00:00:00Z' }],
+])('pauses although an earlier run has named %s', async (_, note) => {
+  const before = readingAt(100, { connections: [...connections, { ...connection('node3'), address: note.address }], lost: [note] })
+  expect(await setUp(before, [rejected], ['node2']).after('node1')).toMatchObject({ code: 'client-rejected' })
+})
+
+test('an unhealthy member only postpones the check', async () => {
+  const { check, after } = setUp(connected, [rejected])
+  await check?.(members(['node1']).map((each) => ({ ...each, isHealthy: each.name !== 'node3' })))
+  expect(await after('node1')).toMatchObject({ code: 'client-rejected' })
 })
 
 test('waits only once for an idle client', async () => {

@@ -1,7 +1,7 @@
 import { suggest } from '#base/suggest.ts'
 import { explainRejection, rejectionReasons, type RejectionReason } from '#observe/clients/rejections.ts'
 import type { Cause, Suspect } from '../../cause.ts'
-import { countOf, hostsOf, type Facts } from '../../facts.ts'
+import { countOf, hostsOf, type Facts, type Sign } from '../../facts.ts'
 import { ranked } from '../../numbers.ts'
 import { rejectedBursts } from '../../signs/rejections.ts'
 import { amountOf, clockText, listText } from '../../wording.ts'
@@ -10,15 +10,27 @@ export const clientRejected: Cause = {
   finding: 'client-rejected',
   isLatent: true,
   isGrave: true,
-  find: (facts) => rejectionReasons.flatMap((reason) => suspectsOf(facts, reason)),
+  find: (facts) =>
+    rejectionReasons.flatMap((reason): Suspect[] => {
+      const rejected = facts.signs('client-rejected').filter(({ name }) => name === reason)
+      const isProbe = (sign: Sign): boolean => explainRejection(reason).mayBeProbe && !isAbsentClient(facts, sign)
+      return [...Map.groupBy(rejected, isProbe)].flatMap(([isHarmless, signs]) =>
+        suspectsOf(facts, reason, signs, isHarmless),
+      )
+    }),
   next: () => [
     `if it concerns all clients or only one member, check the certificates of the members: ${suggest`status`}`,
   ],
 }
 
-function suspectsOf(facts: Facts, reason: RejectionReason): Suspect[] {
-  const { why, fix, mayBeProbe: isHarmless } = explainRejection(reason)
-  const rejected = facts.signs('client-rejected').filter(({ name }) => name === reason)
+/** If the client at an address is connected, a caller without a certificate is another program. */
+function isAbsentClient({ recording: { cutOffClients, hosts } }: Facts, { address = '' }: Sign): boolean {
+  if (cutOffClients?.includes(address) !== true) return false
+  return !hosts.some(({ sample }) => sample?.clients.some((each) => each.address === address && each.connections > 0))
+}
+
+function suspectsOf(facts: Facts, reason: RejectionReason, rejected: readonly Sign[], isHarmless: boolean): Suspect[] {
+  const { why, fix, mayBeProbe } = explainRejection(reason)
   const spans = rejectedBursts(facts, rejected)
   const signs = spans.flatMap(({ items }) => items)
   const clients = ranked(
@@ -33,13 +45,13 @@ function suspectsOf(facts: Facts, reason: RejectionReason): Suspect[] {
     clients.length > 1 ? `, like ${amountOf(clients.length - 1, isHarmless ? 'other caller' : 'other client')}` : ''
   const evidence = [
     ...lines.slice(0, 10),
-    isHarmless && 'a monitor or a health check of a load balancer can look the same, and needs no fix',
+    mayBeProbe && 'a monitor or a health check of a load balancer can look the same, and needs no fix',
   ]
   return spans.map((span) => ({
     span,
     hosts: hostsOf(signs),
-    certainty: isHarmless ? 'likely' : 'certain',
-    subject: reason,
+    certainty: mayBeProbe ? 'likely' : 'certain',
+    subject: `${reason} ${isHarmless}`,
     isHarmless,
     message: `${isHarmless ? 'a caller' : 'the client'} at ${clients[0]?.[0]} ${why}${others}`,
     evidence,
