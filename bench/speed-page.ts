@@ -23,7 +23,8 @@ ${clientTable(clients)}
 
 Each client uses etcd's Go library, without retries of its own. It starts 100 requests a second, half of them writes, with a timeout of 5 s.
 It has nine watches that require a leader, and holds an election, a lock and a key with leases of 5 s. \`upgrade\` goes to the next minor
-version, and \`space --reclaim\` frees ${deletedMiB} MiB. The longest request is that among the answered ones.
+version, and \`space --reclaim\` frees ${deletedMiB} MiB. The longest request is that among the answered ones. etcd drops the writes
+that are in flight while the leadership moves, so clients must repeat a failed write.
 
 ## Method
 

@@ -33,7 +33,10 @@ export function notesPath(cluster: Cluster): string {
 }
 
 /** Returns the addresses of the clients that a command has cut off within this time, by default a day. */
-export function recentlyLost({ notes, atMs }: { notes: ReadonlyMap<string, ClientNotes>; atMs: number }, withinMs = 86_400_000): Set<string> {
+export function recentlyLost(
+  { notes, atMs }: { notes: ReadonlyMap<string, ClientNotes>; atMs: number },
+  withinMs = 86_400_000,
+): Set<string> {
   const noted = [...notes.values()].flatMap(({ lost }) => lost)
   return new Set(noted.filter(({ at }) => atMs - Date.parse(at) < withinMs).map(({ address }) => address))
 }

@@ -29,7 +29,8 @@ export function clientWarnings(cluster: Cluster, reading: ClientReading): Status
   const rejected = rejectedClients(reading, cutOff)
   const active = new Set([...connections, ...rejected].map(({ address }) => address))
   // A client may be connected to a member whose connections are unknown.
-  const missing = unread.connections.length > 0 ? [] : [...recentlyLost(reading, hourMs)].filter((each) => !active.has(each))
+  const missing =
+    unread.connections.length > 0 ? [] : [...recentlyLost(reading, hourMs)].filter((each) => !active.has(each))
   const warnings = rejected.slice(0, maxShown).map((client): StatusWarning => {
     const needsAttention = client.isKnown && (client.persists || cutOff.has(client.address))
     return {

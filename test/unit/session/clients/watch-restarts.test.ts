@@ -80,7 +80,10 @@ test.each([
   ['another client', { address: '10.0.0.77', at: new Date(0).toISOString() }],
   ['this client, days ago', { address: app, at: '1969-12-01T00:00:00Z' }],
 ])('pauses although an earlier run has named %s', async (_, note) => {
-  const before = readingAt(100, { connections: [...connections, { ...connection('node3'), address: note.address }], lost: [note] })
+  const before = readingAt(100, {
+    connections: [...connections, { ...connection('node3'), address: note.address }],
+    lost: [note],
+  })
   expect(await setUp(before, [rejected], ['node2']).after('node1')).toMatchObject({ code: 'client-rejected' })
 })
 
