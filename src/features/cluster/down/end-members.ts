@@ -28,8 +28,12 @@ export async function endMembers(
   })
   const check = (now: ObservedState): Problem[] => [...checkClusterId(now, clusterId), ...moreProblems(now)]
   const { observed } = await applyStages(session, { stages, provider: { ...provider, certainToChange: true }, check })
-  for (const { hosts, folders } of setAsideAt(session.cluster, observed))
-    session.emit({ type: 'note', message: `${hosts.join(', ')}: the old data is kept in ${folders.join(' and ')}` })
+  // The names differ by the second of each host's rename, which must not lengthen the log.
+  const kept = setAsideAt(session.cluster, observed).map(
+    ({ hosts, folders }, index) =>
+      `${hosts.join(', ')}: ${index === 0 ? 'the old data is kept ' : ''}in ${folders.join(' and ')}`,
+  )
+  if (kept.length > 0) session.emit({ type: 'note', message: kept.join('; ') })
   return observed
 }
 
