@@ -11,9 +11,9 @@ export async function main(args: readonly string[]): Promise<number> {
   process.stdout.on('error', reportUnlessClosed)
   process.stderr.on('error', () => {})
   // A serial console reports a size of 0, as does `script` or `ssh -tt` in a job.
-  for (const terminal of [process.stdout, process.stderr].filter(({ isTTY }) => isTTY)) {
-    terminal.columns ||= 80
-    terminal.rows ||= 24
+  for (const terminal of [process.stdout, process.stderr]) {
+    if (terminal.columns === 0) terminal.columns = 80
+    if (terminal.rows === 0) terminal.rows = 24
   }
   const [{ program }, { readCommandLine }, { setTypedCommand }] = await Promise.all([
     import('./program.ts'),
