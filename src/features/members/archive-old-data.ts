@@ -5,6 +5,7 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { archivedDataOf } from '#observe/data/archived-data.ts'
 import { hasMemberData } from '#observe/data/member-data.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
+import { lostWritesAdvice } from '#preflight/members/sides.ts'
 import type { Session } from '#session/session.ts'
 import { hostChange, memberFolders, stopped, without } from '#steps/host-change.ts'
 import { entryOf, newMember, knowsMembers } from './add-steps.ts'
@@ -58,4 +59,12 @@ export function reportOldData(
   const folders = foldersIn(after).filter((folder) => !foldersIn(before).includes(folder))
   if (folders.length > 0)
     emit({ type: 'note', message: `${name}: its old data was renamed to ${folders.join(' and ')}` })
+  // With --yes, no question has said so.
+  if (reached(before, name)?.apart !== undefined)
+    emit({
+      type: 'warning',
+      code: 'other-cluster',
+      message: `if ${name} took writes as a separate cluster, they are missing now`,
+      next: [lostWritesAdvice()],
+    })
 }

@@ -1,5 +1,6 @@
 import { atLeast } from '#etcd/releases/versions.ts'
 import { isConnectedTo } from '#observe/network/peer-connections.ts'
+import { apartText } from '#observe/sides.ts'
 import type { MemberReading } from './member-reading.ts'
 import type { BrokenLink, MemberStatus } from './model.ts'
 import type { StatusReading } from './reading.ts'
@@ -14,6 +15,7 @@ export function links(
   all: readonly MemberReading[],
 ): Pick<MemberStatus, 'links' | 'linksNotSeen'> {
   const { metrics, status } = member
+  if (member.host?.apart !== undefined) return { links: null, linksNotSeen: apartText }
   if (metrics === undefined) return { links: null, linksNotSeen: member.metricsNotSeen }
   // The metric is missing in old versions, but also if all connections fail. Only the version distinguishes the two
   // cases.
@@ -29,7 +31,11 @@ export function links(
   const up = ({ entry }: MemberReading): boolean =>
     (metrics.activePeers.get(entry?.id ?? '') ?? 0) > 0 ||
     (!isRejected && isConnectedTo(cluster, member.host, entry?.peerUrls ?? []))
-  return { links: others.map((other) => ({ to: other.name, up: up(other) })), linksNotSeen: null }
+  // A member of another cluster accepts connections, but rejects every message.
+  return {
+    links: others.map((other) => ({ to: other.name, up: other.host?.apart === undefined && up(other) })),
+    linksNotSeen: null,
+  }
 }
 
 export function brokenLinks(members: readonly Pick<MemberStatus, 'name' | 'links' | 'health'>[]): BrokenLink[] {

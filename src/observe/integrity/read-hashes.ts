@@ -9,6 +9,7 @@ import type { Node } from '#inventory/model.ts'
 import { memberAccess } from '../etcdctl-shell.ts'
 import { observeHosts, type ObserveContext } from '../hosts.ts'
 import { isLeader, voters } from '../members.ts'
+import { apartText } from '../sides.ts'
 import { reached, type ObservedState } from '../state.ts'
 import { compareHashes, type Hashes, type MemberHash } from './compare-hashes.ts'
 
@@ -27,8 +28,10 @@ async function readOnce(context: ObserveContext, observed: ObservedState): Promi
   const answers = new Map<string, MemberHash>()
   // One at a time, because a member applies no writes while it hashes (etcd-io/etcd#8910).
   for (const each of asked) answers.set(each.node.name, await hashOf(context, each, revision, revisions.at(-1) ?? 0n))
+  const whyNotAsked = (name: string): string =>
+    reached(observed, name)?.apart === undefined ? 'it does not answer, or has no leader' : apartText
   const members = voters(context.cluster, observed)
-    .map(({ name }) => answers.get(name) ?? { name, why: 'it does not answer, or has no leader' })
+    .map(({ name }) => answers.get(name) ?? { name, why: whyNotAsked(name) })
     .toSorted((a, b) => a.name.localeCompare(b.name))
   return { revision, members }
 }

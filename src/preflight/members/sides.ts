@@ -1,3 +1,4 @@
+import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
@@ -34,6 +35,11 @@ export function checkOneCluster(
   })
 }
 
+/** For a command that gives up a side. */
+export function lostWritesAdvice(): string {
+  return `to copy such keys from the renamed data, see "I have already tried something" in ${manual('docs/emergencies.md')}`
+}
+
 function choices(cluster: Cluster, observed: ObservedState, first: Side, others: readonly Side[]): string[] {
   const hostsBeside = (side: Side): NodeName[] =>
     [first, ...others].flatMap((each) => (each === side ? [] : each.hosts))
@@ -50,12 +56,12 @@ function choices(cluster: Cluster, observed: ObservedState, first: Side, others:
     return [
       `recommended: keep the data of ${first.hosts.join(', ')}, which clients use now, without an outage: ${repair}`,
       // No probe can prove that a stopped member has never served.
-      `that only renames the data of ${odd.join(', ')}; if clients have written there since the split, the cluster lacks those writes`,
+      `that only renames the data of ${odd.join(', ')}; if it has served since the split, any client may have written there, and the cluster lacks those writes`,
       ...stop,
       ...others.map((side) => `or, with an outage, ${keep(side)}`),
     ]
   return [
-    'each side may have writes that the other lacks, whatever their revisions; the side that you give up keeps its data under another name',
+    'each side may have writes that the other lacks, whatever their revisions, as a client with several endpoints uses any of them; the side that you give up keeps its data under another name',
     ...stop,
     keep(first, repair),
     ...others.map((side) => keep(side)),

@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
 
 import { suggestionsOf } from '../../instruments/check-suggestions.ts'
-import { runEtcdDeploy } from '../../instruments/run-cli.ts'
+import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { clientsOf } from '../support/cluster.ts'
 import { expectWritten, writeEverywhere } from '../support/large-database.ts'
@@ -10,14 +10,15 @@ import { expectDone } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 
 /** Runs the command of `status` that matches, under a writer. Expects a healthy cluster with all writes of `side`. */
-export async function expectRepair(site: Site, advice: RegExp, side: readonly NodeName[]): Promise<void> {
+export async function expectRepair(site: Site, advice: RegExp, side: readonly NodeName[]): Promise<Run> {
   const clients = await clientsOf(site)
   const writer = writeEverywhere({
     ...clients,
     endpoints: clients.endpoints.filter(({ name }) => side.includes(name as NodeName)),
   })
+  let repair: Run
   try {
-    await follow(site, advice)
+    repair = await follow(site, advice)
     await writer.untilAcknowledged()
   } finally {
     await writer.stop()
@@ -25,14 +26,17 @@ export async function expectRepair(site: Site, advice: RegExp, side: readonly No
   await expectWritten('node1', await writer.stop())
   await hostOutput('node1', 'etcdctl del written/ --prefix')
   await expectDone(site.run('status'))
+  return repair
 }
 
-export async function follow(site: Site, advice: RegExp): Promise<void> {
+export async function follow(site: Site, advice: RegExp): Promise<Run> {
   const { code, stdout } = await site.run('status')
   const args = suggestionsOf(stdout).find((each) => advice.test(each.join(' ')))
   if (code === 0 || args === undefined) throw new Error(`status does not advise ${advice}:\n${stdout}`)
   const options = args[0] === 'exec' ? [] : ['--yes', '--json']
-  await expectDone(runEtcdDeploy([...args, ...options], { env: site.env, timeoutMs: 200_000 }))
+  const running = runEtcdDeploy([...args, ...options], { env: site.env, timeoutMs: 200_000 })
+  await expectDone(running)
+  return running
 }
 
 /** As guides do it: the snapshot stays in the data directory, and the member becomes a cluster of its own. */

@@ -1,3 +1,6 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { hostOutput } from '../../lab/lab.ts'
@@ -17,12 +20,28 @@ afterAll(() => site.remove())
 test('a member that was restored by hand is named, stopped and replaced, and its snapshot stays', long, async () => {
   await restoreByHand('node3')
   const sides = [['node1', 'node2'], ['node3']].map((hosts) => ({ hosts, takesWrites: true }))
-  expect(JSON.parse((await site.run('status')).stdout)).toMatchObject({ exitCode: 1, sides })
+  const { stdout } = await site.run(['status', '--deep'])
+  const links = [
+    { to: 'node2', up: true },
+    { to: 'node3', up: false },
+  ]
+  expect(JSON.parse(stdout)).toMatchObject({ exitCode: 1, sides, members: [{ links }, {}, { links: null }] })
+  expect(stdout).not.toContain('does not answer')
   await expectEnd(site.run(['member replace', 'node3']), 3, /lack the writes that only node3 took/)
   await follow(site, /^stop --on node3/)
   await expectEnd(site.run('start'), 3, /2 separate clusters/)
-  await expectRepair(site, /^member replace node3/, ['node1', 'node2'])
+  const repair = await expectRepair(site, /^member replace node3/, ['node1', 'node2'])
+  expect(repair.stdout).toMatch(/they are missing now.*emergencies\.md/)
   expect(await hostOutput('node3', 'ls /var/lib/etcd')).toMatch(/^backup\.db\nmember\nmember\.\d{4}\S+\n$/)
+})
+
+test('keys restore rescues the write that only the replaced member took', long, async () => {
+  const file = join(site.folder, 'node3.db')
+  writeFileSync(file, await hostOutput('node3', 'base64 /var/lib/etcd/member.*/snap/db'), 'base64')
+  const source = ['only-on', '--from', file, '--skip-hash-check']
+  expect((await site.run(['keys diff', ...source])).code).toBe(4)
+  await expectDone(site.run(['keys restore', ...source, '--yes']))
+  expect(await hostOutput('node1', 'etcdctl del only-on-node3 --prev-kv')).toBe('1\nonly-on-node3\nyes\n')
 })
 
 test('recover keeps the data of the restored member instead', long, async () => {

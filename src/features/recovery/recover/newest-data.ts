@@ -12,7 +12,7 @@ import { withAllSides } from '#observe/sides.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { checkDeletedData } from '#preflight/data/deleted.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
-import { checkOneCluster } from '#preflight/members/sides.ts'
+import { checkOneCluster, lostWritesAdvice } from '#preflight/members/sides.ts'
 import { abortLine } from '#preflight/unfinished.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import { forgetStopped, reportGone } from '#session/forget-ended.ts'
@@ -134,7 +134,8 @@ async function confirm(now: Recovery): Promise<TakeData> {
     session.emit({
       type: 'warning',
       code: 'other-cluster',
-      message: `all members are stopped, and the new cluster lacks every write that ${search.side.join(', ')} did not receive`,
+      message: `all members will be stopped, and the new cluster will lack every write that ${search.side.join(', ')} did not receive`,
+      next: [lostWritesAdvice()],
     })
   warnOfReplaced(session, record)
   warnOfV2Keys(session, observed)
