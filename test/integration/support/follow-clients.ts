@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { createSecureContext } from 'node:tls'
 
 import type { Clients, Recorder } from '../../instruments/recorder.ts'
 
@@ -12,7 +13,9 @@ export function followClients(recorder: Recorder, clientsNow: () => Promise<Clie
     let last = ''
     while (!stopping) {
       // While files are being replaced there may be no valid set.
-      const now = await clientsNow().catch(() => undefined)
+      const now = await clientsNow()
+        .then(validated)
+        .catch(() => undefined)
       const seen = JSON.stringify(now ?? last)
       if (now !== undefined && last !== '' && seen !== last) recorder.use(now)
       if (now !== undefined) last = seen
@@ -23,4 +26,10 @@ export function followClients(recorder: Recorder, clientsNow: () => Promise<Clie
     stopping = true
     await following
   }
+}
+
+/** Throws if a renewal came between the reads of the certificate and its key. */
+function validated(clients: Clients): Clients {
+  createSecureContext(clients.tls)
+  return clients
 }
