@@ -28,7 +28,7 @@ interface Problem {
 }
 
 const changesMembers =
-  /^(start|restart|up|upgrade|member (add|remove|replace)|change-ip|tls|rotate-certs|adopt --|exec --rolling|recover|snapshot restore|space --reclaim|unplug|disarm|right-url|cancel-downgrade)/
+  /^(start|restart|up|upgrade|member (add|remove|replace)|change-ip|tls|rotate-certs|adopt --|exec --rolling|recover|snapshot restore|space --reclaim|enter|unplug|disarm|right-url|cancel-downgrade)/
 
 /** Reads the output of a run on the model or on the lab. */
 export function answerOf(exitCode: number | null, output: string): Answer {
@@ -58,11 +58,12 @@ export function answerOf(exitCode: number | null, output: string): Answer {
   }
 }
 
-/** In the order of the text of `status`, which also has two commands that are no `suggestions`. */
+/** In the order of the text of `status`, which also has steps that are no `suggestions`. */
 function adviceOfStatus({ members, operation, drift, ...rest }: ClusterStatus): string[] {
   return [
     ...members.flatMap((member) => [...(member.trouble?.match(/(?<=: etcd-deploy ).+/) ?? []), ...adviceIn(member)]),
     ...adviceIn([operation, drift]),
+    ...(JSON.stringify(drift).match(/(?<=add it to nodes in [^"]+: )node\d/g) ?? []).map((node) => `enter ${node}`),
     ...(drift.changes.length > 0 && drift.refused.length === 0 && operation === null ? ['up'] : []),
     ...adviceIn(rest),
   ]

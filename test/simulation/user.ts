@@ -95,6 +95,10 @@ function judge(world: World, command: string): Choice | undefined {
     const isVoter = voters(world).some(({ name }) => name === node)
     return repair === 'remove' && !isVoter && !isDead ? { command, mustWork: false } : undefined
   }
+  // A cancelled removal leaves the entry to the user if the inventory has changed meanwhile.
+  const [, entered] = /^enter (\S+)$/.exec(command) ?? []
+  if (entered !== undefined)
+    return world.user.hasGivenUp && !lost.includes(entered) ? { command, mustWork: true } : undefined
   const [, added] = /^member add (\S+)$/.exec(command) ?? []
   if (/\b[A-Z]{3,}\b/.test(command) || (added && !inventoryNodes(world).includes(added))) return undefined
   // After `--force-new-cluster`, this advice needs a step by hand first.
