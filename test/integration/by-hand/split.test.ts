@@ -20,6 +20,7 @@ afterAll(() => site.remove())
 test('a member that was restored by hand is named, stopped and replaced, and its snapshot stays', long, async () => {
   await restoreByHand('node3')
   const sides = [['node1', 'node2'], ['node3']].map((hosts) => ({ hosts, takesWrites: true }))
+  expect(JSON.parse((await site.run('status')).stdout)).toMatchObject({ exitCode: 1, sides })
   const { stdout } = await site.run(['status', '--deep'])
   const links = [
     { to: 'node2', up: true },
