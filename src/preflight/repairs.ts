@@ -7,11 +7,16 @@ import { nodeOf } from './typed-operation.ts'
 /** A command that repairs a member, and that the unfinished operation admits. */
 export type Repair = Request & { command: 'member replace' | 'member remove'; node: NodeName }
 
+export interface MemberStates {
+  names: readonly NodeName[]
+  stateOf: StateOf
+}
+
 /** Returns the repairs for a member that has lost its host or its data, the best one first. */
 export function repairsOf(
   node: NodeName,
   record: OperationRecord | undefined,
-  { names, stateOf }: { names: readonly NodeName[]; stateOf: StateOf },
+  { names, stateOf }: MemberStates,
 ): Repair[] {
   const needsRepair = (name: NodeName): boolean => {
     const { kind, id } = stateOf(name)

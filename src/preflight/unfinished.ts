@@ -8,7 +8,7 @@ import { stateOfMember } from '#observe/member-state.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { StoredState } from '#state/state.ts'
 import { admit, type Request, type StateOf } from './admit.ts'
-import { repairLine, repairsOf, type Repair } from './repairs.ts'
+import { repairLine, repairsOf, type MemberStates, type Repair } from './repairs.ts'
 import { typedOperation, withSuspended } from './typed-operation.ts'
 
 /** The refusal because of an operation record. The run that has written it may still be running. */
@@ -71,8 +71,11 @@ export function checkAdmitted(
 
 /** The repairs for this member that the operation on the hosts admits. */
 export function repairsNow(cluster: Cluster, name: NodeName, observed: ObservedState): Repair[] {
-  const names = cluster.nodes.map((node) => node.name)
-  return repairsOf(name, unfinishedOperation(observed, undefined), { names, stateOf: statesIn(cluster, observed) })
+  return repairsOf(name, unfinishedOperation(observed, undefined), memberStates(cluster, observed))
+}
+
+export function memberStates(cluster: Cluster, observed: ObservedState): MemberStates {
+  return { names: cluster.nodes.map(({ name }) => name), stateOf: statesIn(cluster, observed) }
 }
 
 /** The records that a run may meet once `admit` has admitted it during this operation. */
@@ -121,14 +124,24 @@ export const claimCaution = 'root on a host can write such a record, so first ma
 export const claimRemoval =
   'if no colleague has begun it: on each host that claims it, delete /var/lib/etcd-deploy/etcd/operation.json (with service.name, that name instead of etcd)'
 
-/** The commands that end an unfinished operation: finish it, roll it back, or repair the member of a lost host. */
-export function waysOut(operation: OperationRecord, away: readonly NodeName[], { canAbort = true } = {}): string[] {
-  if (operation.claimed !== true) return commandsFor(operation, away, canAbort)
-  if (operation.finish === '') return ['if a newer etcd-deploy has begun it, finish it with that one', claimRemoval]
-  return [claimCaution, ...commandsFor(operation, away, canAbort), claimRemoval]
+interface Known {
+  canAbort?: boolean
+  /** Without these, the members of the other hosts count as healthy. */
+  members?: MemberStates
 }
 
-function commandsFor(record: OperationRecord, away: readonly NodeName[], canAbort: boolean): string[] {
+/** The commands that end an unfinished operation: finish it, roll it back, or repair the member of a lost host. */
+export function waysOut(operation: OperationRecord, away: readonly NodeName[], known: Known = {}): string[] {
+  if (operation.claimed !== true) return commandsFor(operation, away, known)
+  if (operation.finish === '') return ['if a newer etcd-deploy has begun it, finish it with that one', claimRemoval]
+  return [claimCaution, ...commandsFor(operation, away, known), claimRemoval]
+}
+
+function commandsFor(
+  record: OperationRecord,
+  away: readonly NodeName[],
+  { canAbort = true, members }: Known,
+): string[] {
   const operation = typedOperation(record)
   const back = canAbort ? abortLine(record) : undefined
   const ways = [
@@ -139,16 +152,17 @@ function commandsFor(record: OperationRecord, away: readonly NodeName[], canAbor
       : [`or ${abortDoes[record.name] ?? 'cancel it, if it has changed nothing yet'}: ${back}`]),
   ]
   if (operation.name === 'restore' && !operation.canCancel) return [...ways, `or end the cluster: ${suggest`down`}`]
-  // Without the member list, the node of an add may not be a member yet.
-  const stateOf: StateOf = (name) => ({
-    kind:
-      operation.name === 'member add' && name === operation.node ? 'absent' : away.includes(name) ? 'lost' : 'healthy',
-  })
+  const stateOf: StateOf = (name) => {
+    if (!away.includes(name)) return members?.stateOf(name) ?? { kind: 'healthy' }
+    // Without the member list, the node of an add may not be a member yet.
+    return { kind: operation.name === 'member add' && name === operation.node ? 'absent' : 'lost' }
+  }
   const lost = away.filter((host) => operation.name !== 'member remove' || host !== operation.node)
+  const names = [...lost, ...(members?.names.filter((name) => !away.includes(name)) ?? [])]
   return [
     ...ways,
     ...lost.flatMap((host) => {
-      const repairs = repairsOf(host, record, { names: lost, stateOf }).map(repairLine).join(', or ')
+      const repairs = repairsOf(host, record, { names, stateOf }).map(repairLine).join(', or ')
       return repairs === '' ? [] : [`or, if the host of ${host} is permanently lost: ${repairs}`]
     }),
   ]

@@ -1,14 +1,17 @@
 import type { OperationRecord } from '#engine/operation.ts'
 import type { ObservedState } from '#observe/state.ts'
-import { awayIn, waysOut } from '#preflight/unfinished.ts'
+import { awayIn, memberStates, waysOut } from '#preflight/unfinished.ts'
+import { unreachable } from '../connect.ts'
 import type { Session } from '../session.ts'
 import { isTooLateToAbort } from './registry.ts'
 
 /** The commands that end an unfinished operation in this state. */
 export async function waysOutNow(
-  session: Pick<Session, 'cluster' | 'state'>,
+  session: Pick<Session, 'cluster' | 'state' | 'connections'>,
   record: OperationRecord,
-  observed: ObservedState,
+  observed: ObservedState | undefined,
 ): Promise<string[]> {
-  return waysOut(record, awayIn(observed), { canAbort: !(await isTooLateToAbort(session, record, observed)) })
+  const canAbort = !(await isTooLateToAbort(session, record, observed))
+  if (observed === undefined) return waysOut(record, unreachable(session.connections), { canAbort })
+  return waysOut(record, awayIn(observed), { canAbort, members: memberStates(session.cluster, observed) })
 }

@@ -5,10 +5,9 @@ import type { Outcome, RunContext } from '#engine/run-context.ts'
 import type { Node } from '#inventory/model.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import type { ObservedState } from '#observe/state.ts'
-import { abortsAfterChanges, awayIn, recordNames, waysOut } from '#preflight/unfinished.ts'
+import { recordNames } from '#preflight/unfinished.ts'
 import { recordApplied } from '../applied.ts'
-import { unreachable } from '../connect.ts'
-import { isTooLateToAbort } from '../operation/registry.ts'
+import { waysOutNow } from '../operation/ways-out.ts'
 import type { ChangeOptions } from '../options.ts'
 import type { Session } from '../session.ts'
 import { applyStages } from './apply.ts'
@@ -63,11 +62,9 @@ export async function warnOfUnfinished(session: Session): Promise<void> {
   const { state, emit } = session
   const record = await state.record.read()
   if (record === undefined) return
-  const reading = abortsAfterChanges(record) ? undefined : observeHosts({ ...session, emit: () => {} })
   // A failure of this reading must not replace the error of the run.
-  const observed = await reading?.catch(() => undefined)
-  const canAbort = !(await isTooLateToAbort(session, record, observed))
-  const next = waysOut(record, observed ? awayIn(observed) : unreachable(session.connections), { canAbort })
+  const observed = await observeHosts({ ...session, emit: () => {} }).catch(() => undefined)
+  const next = await waysOutNow(session, record, observed)
   emit({ type: 'warning', message: `${record.name} is unfinished`, next })
 }
 

@@ -7,15 +7,15 @@ import { expect, onTestFinished, test } from 'vitest'
 import { createPki } from '#pki/open.ts'
 import { beginOperation } from '#session/operation/record.ts'
 import { waysOutNow } from '#session/operation/ways-out.ts'
-import type { StoredState } from '#state/state.ts'
-import { cluster, reading } from '../../../observe/samples.ts'
+import { reading } from '../../../observe/samples.ts'
+import { sampleSession } from '../../../session/sample-session.ts'
 
 test('--abort is suggested only until the rotation ends trust in the old CA', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'way-back-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const about = { key: 'ecdsa-p256', subject: {} } as const
   const store = await createPki(join(folder, 'pki'), 'prod', { ...about, caYears: 1, leafDays: 9 }, new Date())
-  const session = { cluster: cluster(), state: { openPki: () => Promise.resolve(store) } as StoredState }
+  const session = sampleSession({ state: { openPki: () => Promise.resolve(store) } })
   const finish = 'etcd-deploy rotate-certs --ca --continue'
   const record = beginOperation({ name: 'rotate-certs --ca', args: { from: 1 }, finish })
   const advice = () => waysOutNow(session, record, reading().observed)
