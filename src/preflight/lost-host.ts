@@ -1,11 +1,10 @@
 import { suggest, words } from '#base/suggest.ts'
 import { warningOn, type Problem } from '#engine/problem.ts'
-import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { mayBeLost } from '#observe/member-state.ts'
-import { hasQuorum, isHealthy } from '#observe/members.ts'
+import { hasQuorum } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
-import { recoverAdvice } from './quorum/lost.ts'
+import { isQuorumLost, learnersLeft, lostHosts, recoverAdvice } from './quorum/lost.ts'
 import { repairLine } from './repairs.ts'
 import { startAdvice } from './start-advice.ts'
 import { repairsNow } from './unfinished.ts'
@@ -19,7 +18,7 @@ export function waysWithout(cluster: Cluster, name: NodeName, observed: Observed
       `if the hosts have new addresses: ${suggest`change-ip --map OLD=NEW,\u2026`}`,
       `if all hosts are permanently lost: enter new ones in the inventory, then ${suggest`recover --gone ${lost.join(',')} --from SNAPSHOT`}`,
     ]
-  if (isQuorumLost(cluster, lost, observed)) return [recoverAdvice(lost)]
+  if (isQuorumLost(cluster, observed)) return [recoverAdvice(lost)]
   const repairs = repairsNow(cluster, name, observed).map(repairLine).join(', or ')
   if (repairs === '') return []
   if (hasQuorum(cluster, observed)) return [`if the host is permanently lost: ${repairs}`]
@@ -37,9 +36,7 @@ export function waysWithout(cluster: Cluster, name: NodeName, observed: Observed
 export function lostQuorumProblems(cluster: Cluster, observed: ObservedState, voters?: readonly NodeName[]): Problem[] {
   const lost = lostHosts(cluster, observed)
   const isFormed = learnersLeft(observed) > 0 || reachedHosts(observed).some(([, { formed }]) => formed !== undefined)
-  const nodes = voters?.map((name) => ({ name })) ?? cluster.nodes
-  const lostVoters = lost.filter((name) => voters?.includes(name) !== false)
-  if (!isFormed || !isQuorumLost({ nodes }, lostVoters, observed)) return []
+  if (!isFormed || !isQuorumLost(cluster, observed, voters)) return []
   return [
     warningOn(lost.join(', '), { message: 'the other members are too few for a quorum', next: recoverAdvice(lost) }),
   ]
@@ -54,24 +51,4 @@ export function recoverLine(
 ): string {
   const gone = [...lostHosts(cluster, observed), ...alsoGone]
   return suggest`recover ${gone.length > 0 && words`--gone ${gone.join(',')}`} ${from !== undefined && words`--from ${from}`}`
-}
-
-function lostHosts(cluster: Cluster, observed: ObservedState): NodeName[] {
-  return cluster.nodes.map(({ name }) => name).filter((name) => mayBeLost(cluster, name, observed))
-}
-
-function isQuorumLost(
-  { nodes }: { nodes: readonly { name: NodeName }[] },
-  lost: readonly NodeName[],
-  observed: ObservedState,
-): boolean {
-  // Members may serve although their hosts refuse the login.
-  const serves = reachedHosts(observed).some(([, on]) => isHealthy(on))
-  const voters = nodes.length - learnersLeft(observed)
-  return !serves && lost.length > 0 && voters - lost.length < quorumOf(voters)
-}
-
-/** Without quorum, etcd returns no member list, but each learner reports its own role. */
-function learnersLeft(observed: ObservedState): number {
-  return reachedHosts(observed).filter(([, { etcd }]) => etcd?.status?.isLearner === true).length
 }

@@ -57,7 +57,9 @@ export function restartStep(restart: Restart): EtcdStep {
           const at = reachesPeers(desired.cluster, observed, host) ? turnOf(on) : 0
           // A member may lack connections only because an urgent one cannot be reached.
           const isUrgent = restart.isUrgent?.(member, desired, observed) === true
-          return [{ member, on, why, at: !isHealthy(on) ? -2 : isUrgent ? -1 : at }]
+          // Without quorum, no member is healthy, and only the start of a stopped one can help.
+          if (!isHealthy(on)) return [{ member, on, why, at: on.process === undefined ? -3 : -2 }]
+          return [{ member, on, why, at: isUrgent ? -1 : at }]
         })
         .toSorted((one, other) => one.at - other.at)
         .map(({ member, on, why }) => {

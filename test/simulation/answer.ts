@@ -28,7 +28,7 @@ interface Problem {
 }
 
 const changesMembers =
-  /^(start|restart|up|upgrade|member (add|remove|replace)|change-ip|tls|rotate-certs|adopt --|exec --rolling|recover|snapshot restore|space --reclaim|enter|unplug|disarm|right-url|cancel-downgrade)/
+  /^(start|restart|up|upgrade|member (add|remove|replace)|change-ip|tls|rotate-certs|adopt --|exec --rolling|recover|snapshot restore|space --reclaim|enter|set-version|unplug|disarm|right-url|cancel-downgrade)/
 
 /** Reads the output of a run on the model or on the lab. */
 export function answerOf(exitCode: number | null, output: string): Answer {
@@ -72,7 +72,11 @@ function adviceOfStatus({ members, operation, drift, ...rest }: ClusterStatus): 
 /** Returns the steps for advice that is no command of etcd-deploy. */
 function manualActsIn(text: string): string[] {
   const hosts = text.match(/(?<=switch off the host of )node\d/g) ?? []
-  return [...hosts.map((node) => `unplug ${node}`), ...(text.includes('etcdctl alarm disarm') ? ['disarm'] : [])]
+  return [
+    ...hosts.map((node) => `unplug ${node}`),
+    ...(text.includes('etcdctl alarm disarm') ? ['disarm'] : []),
+    ...(text.includes('set version to 3.6 or later') ? ['set-version 3.6.18'] : []),
+  ]
 }
 
 function adviceIn(value: unknown): string[] {

@@ -41,6 +41,16 @@ const excuses: Excuse[] = [
     why: 'The unit of a stopped etcd of another tool is unknown. `member replace` warns that it must be disabled.',
   },
   {
+    scenario: /^adopt$/,
+    finding: /^Honest: adopt --convert is refused: stopping node\d would lose quorum$/,
+    why: 'The command starts no member that was stopped after its conversion. `status` names `start` before it.',
+  },
+  {
+    scenario: /^replace-in-downgrade$/,
+    finding: /^Honest: recover.* is refused: the database of node\d was written by etcd 3\.6/,
+    why: 'The inventory has the older release already, and only `recover` reads the data. It names the edit.',
+  },
+  {
     scenario: /^exec-rolling$/,
     finding: /^Honest: exec --rolling --continue is refused: the member is not healthy/,
     why: 'The command starts no member that it has not stopped. `status` names `start` before it.',

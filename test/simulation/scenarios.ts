@@ -204,6 +204,8 @@ export const scenarios: Record<string, Scenario> = {
       'kill node2; kill node3',
       'wipe node2; wipe node3',
       'wipe node2; stop node3',
+      'kill node1; kill node2; wipe node3',
+      'kill node1; wipe node2; wipe node3',
     ],
   },
 }

@@ -19,6 +19,7 @@ import { decide } from './user.ts'
 //   put KEY            an act of clients
 //   disown             the cluster looks as if a person had set it up
 //   enter node5        the user enters a node in the inventory
+//   set-version 3.6.18 the user edits the inventory's release
 
 export interface Outcome {
   answer: Answer
@@ -52,7 +53,7 @@ export async function setUp(scenario: Scenario): Promise<Setting> {
 /** Whether the step is a command of etcd-deploy. */
 export function isCommand(step: string): boolean {
   const [word = ''] = step.split(' ')
-  return ![...Object.keys({ ...faults, ...clientActs }), 'disown', 'enter'].includes(word)
+  return ![...Object.keys({ ...faults, ...clientActs }), 'disown', 'enter', 'set-version'].includes(word)
 }
 
 export async function takeStep(setting: Setting, world: World, step: string, mustWork = false): Promise<World> {
@@ -61,7 +62,9 @@ export async function takeStep(setting: Setting, world: World, step: string, mus
   const act = clientActs[word]
   if (act !== undefined) return withStore(world, act(world, node))
   if (word === 'disown') return asFoundCluster(world)
-  if (word === 'enter') return withNode(world, node)
+  if (word === 'enter') return withEdit(world, /(?= {2}\},\n\}\n$)/, nodeLine(node))
+  if (word === 'set-version')
+    return withEdit({ ...world, user: { ...world.user, hasGivenUp: true } }, /(?<=version: ')[^']+/, node)
   const [command = '', cut] = step.split(' @')
   const cuts: Cut[] = []
   const outcome = await perform(setting, world, command, cut === undefined ? undefined : cuts)
@@ -135,8 +138,8 @@ function withStore(before: World, store: Store): World {
   return world
 }
 
-function withNode(world: World, node: string): World {
+function withEdit(world: World, place: RegExp, replacement: string): World {
   const { text = '', mode = 0 } = world.controller.get('inventory.ts') ?? {}
-  const edited = { text: text.replace(/(?= {2}\},\n\}\n$)/, nodeLine(node)), mode }
+  const edited = { text: text.replace(place, replacement), mode }
   return { ...world, controller: new Map(world.controller).set('inventory.ts', edited) }
 }

@@ -106,7 +106,7 @@ function judge(world: World, command: string): Choice | undefined {
   // With authentication, `status` always recommends TLS. That is no repair.
   if (command === 'tls enable' && inventoryOf(world).includes("mode: 'off'") && finishCommand(world) !== command)
     return undefined
-  if (command.startsWith('unplug')) return { command, mustWork: true }
+  if (/^(unplug|set-version)/.test(command)) return { command, mustWork: true }
   // `status` cannot know that unreachable hosts are dead.
   if (isMajorityLost(world)) return { command, mustWork: false }
   // A defragmentation needs a voter to spare, so stopped members must start first.
@@ -114,6 +114,8 @@ function judge(world: World, command: string): Choice | undefined {
     return { command, mustWork: voters(world).every((each) => machineRunning(world, each)) }
   const named = /^(?:start|adopt --convert) --on (\S+)$/.exec(command)?.[1]?.split(',')
   if (named !== undefined) return { command, mustWork: named.every((each) => !lost.includes(each)) }
+  // A change of members needs quorum, also when it is resumed.
+  if (repair !== undefined && world.etcd.leader === undefined) return { command, mustWork: false }
   // Repair comes first, and an operation can be cancelled only early.
   return { command, mustWork: lost.length === 0 && !givesUp(world, command) }
 }
@@ -123,7 +125,7 @@ const restores = /^(recover|snapshot restore)\b/
 /** The user gives up only dead hosts, and only a cluster that cannot be repaired. The only snapshot is backup.db. */
 function judgeRestore(world: World, command: string): Choice | undefined {
   if (givesUp(world, command)) return { command, mustWork: false }
-  const isDead = (node: string): boolean => machineOf(world, node)?.isDead === true
+  const isDead = (node: string): boolean => machineOf(world, node)?.isDead === true || isReplacedHostDead(world, node)
   const gone = goneIn(command)
   const isWanted = command.startsWith('recover') ? endsCluster(world, command) : command.includes('backup.db')
   if (!isWanted || !gone.every(isDead) || /\b[A-Z]{3,}\b/.test(command)) return undefined
@@ -132,6 +134,14 @@ function judgeRestore(world: World, command: string): Choice | undefined {
     return undefined
   const isComplete = inventoryNodes(world).every((node) => !isDead(node) || gone.includes(node))
   return { command, mustWork: isComplete && (source !== undefined || !needsDecision(world)) }
+}
+
+/** During `member replace --with`, the inventory has the new host of a node, and `pki/` still has the old one. */
+function isReplacedHostDead(world: World, node: string): boolean {
+  return (
+    localRecord(world)?.finish.endsWith(`member replace ${node}`) === true &&
+    world.machines.some((each) => each.node === node && each.isDead)
+  )
 }
 
 /** Whether the unfinished restore has lost data that it needs. It may then refuse, but must name a way to continue. */

@@ -90,6 +90,7 @@ export function memberReplace(name: string, options: ReplaceOptions, confirmFoun
       // The old member has not left yet, so only the address that `--with` wrote must be restored.
       cancellation: {
         replaced: replacedRecord,
+        movedBack: (record) => movesRecorded(record)[0]?.node,
         undo: async (record) => {
           await takeMovesBack(session, movesRecorded(record))
           for (const { from } of movesRecorded(record)) await removePendingCleanup(session, from.peer.address)

@@ -1,7 +1,7 @@
 import { suggest } from '#base/suggest.ts'
 import type { RemovedMember } from '#desired/state.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
-import { mayAdd, mayRemove, quorumOf, type Verdict } from '#etcd/quorum.ts'
+import { mayAdd, mayRemove, type Verdict } from '#etcd/quorum.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { withoutNode } from '#inventory/without-node.ts'
 import { mayBeLost } from '#observe/member-state.ts'
@@ -9,7 +9,7 @@ import { memberList, nameOf, voters } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { repairLine } from '../repairs.ts'
 import { repairsNow } from '../unfinished.ts'
-import { recoverAdvice } from './lost.ts'
+import { isQuorumLost, lostHosts, recoverAdvice } from './lost.ts'
 
 export function checkQuorumToAdd(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
   const all = voters(withoutNode(cluster, name), observed)
@@ -107,15 +107,13 @@ function lastVoter(name: string, withLearners: boolean): Problem[] {
  */
 export function withoutList(cluster: Cluster, name: NodeName, observed: ObservedState, what = 'removed'): Problem[] {
   const verdict = mayRemove(name, voters(cluster, observed))
-  const lost = cluster.nodes.map((node) => node.name).filter((each) => mayBeLost(cluster, each, observed))
-  const isLost = cluster.nodes.length - lost.length < quorumOf(cluster.nodes.length)
   return refusalOn(name, {
     message: `${name} cannot be ${what} now: no member returns the member list, which needs quorum`,
     tried: 'ask each member for the member list, and count the healthy nodes of the inventory',
     ...(verdict.kind === 'refused' ? { answered: verdict.arithmetic } : {}),
     next: [
       `repair the other members first: ${suggest`status`} shows what is wrong with them`,
-      ...(isLost ? [recoverAdvice(lost)] : []),
+      ...(isQuorumLost(cluster, observed) ? [recoverAdvice(lostHosts(cluster, observed))] : []),
     ],
   })
 }

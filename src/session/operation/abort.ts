@@ -3,6 +3,7 @@ import { withdrawIntent } from '#engine/intent.ts'
 import { takeLocks } from '#engine/locks.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import { refuse } from '#engine/refuse.ts'
+import type { NodeName } from '#inventory/model.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import type { ProbeOf } from '#observe/probe/parsed.ts'
 import type { ObservedState } from '#observe/state.ts'
@@ -26,6 +27,8 @@ export interface Cancellation {
   undo(operation: OperationRecord): Promise<void>
   /** Returns an operation that this one would have ended, and that is unfinished again. */
   replaced?(operation: OperationRecord): OperationRecord | undefined
+  /** Returns the node whose present host `undo` takes out of the inventory. That host must keep no record. */
+  movedBack?(operation: OperationRecord): NodeName | undefined
 }
 
 interface Cancelled {
@@ -38,7 +41,7 @@ interface Cancelled {
 export async function abortOperation(
   session: Session,
   { name, target, confirmClaim }: Cancelled,
-  { probes = [], undo, replaced }: Cancellation,
+  { probes = [], undo, replaced, movedBack }: Cancellation,
 ): Promise<ExitCode> {
   const { cluster, emit } = session
   const context = contextOf(session)
@@ -72,7 +75,9 @@ export async function abortOperation(
     else await undo({ ...operation, ...verdict })
     const suspended = replaced?.(operation)
     const cancelled = { ...operation, ...(suspended && { suspended }) }
-    await withdrawIntent(intentOf(session, cancelled), { ...context, signal })
+    const notOn = movedBack?.(operation)
+    const leaving = notOn !== undefined && { notOn, elsewhere: context.connections }
+    await withdrawIntent({ ...intentOf(session, cancelled), ...leaving }, { ...context, signal })
     emit({ type: 'note', message: `${name} is cancelled; it had not changed any member` })
     noteSuspended(session, cancelled)
     warnOfCopies(session, operation)

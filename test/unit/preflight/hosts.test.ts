@@ -246,7 +246,10 @@ describe('up stops before any change because of', () => {
     expect(codes(found(away, { formed: false }))).toEqual([3])
     const lost =
       'if the host is permanently lost: etcd-deploy member replace node1 --with ADDRESS, or etcd-deploy member remove node1'
-    expect(found(away, { formed: true })[0]?.error.next.join()).toContain(lost)
+    const hosts = new Map(Object.entries({ node1: away, node2: host(of, 'node2'), node3: host(of, 'node3') }))
+    expect(preflight(of, { hosts }, { isFormed: true })[0]?.error.next.join()).toContain(lost)
+    // Here the other hosts have no data.
+    expect(found(away, { formed: true })[0]?.error.next.join()).toContain('etcd-deploy recover --gone node1')
     expect(found(away, { formed: false })[0]?.error.next.join()).not.toContain(lost)
   })
 

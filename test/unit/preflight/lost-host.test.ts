@@ -4,7 +4,7 @@ import { DeployError, HostSilent } from '#base/errors.ts'
 import { mayBeLost } from '#observe/member-state.ts'
 import type { ObservedHost, ObservedState } from '#observe/state.ts'
 import { waysWithout } from '#preflight/lost-host.ts'
-import { away, cluster, etcd, host, memberEntries } from '../observe/samples.ts'
+import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
 
 const of = cluster()
 const members = memberEntries(of)
@@ -104,4 +104,21 @@ test('a learner does not count among the members that are left', () => {
     host(of, name, { etcd: etcd(of, name, { healthy: false, members: undefined }, { isLearner }) })
   const hosts = new Map(Object.entries({ node1: left('node1', false), node2: left('node2', true), node3: away }))
   expect(waysWithout(of, 'node3', { hosts })).toEqual([expect.stringMatching(/etcd-deploy recover --gone node3$/)])
+})
+
+describe('beside a lost host and a member without a leader', () => {
+  const node1 = host(of, 'node1', {
+    etcd: etcd(of, 'node1', { healthy: false, members: undefined }, { leader: undefined }),
+  })
+  const empty = stopped(of, 'node2')
+  const advice = (second: ObservedHost) =>
+    waysWithout(of, 'node3', { hosts: new Map(Object.entries({ node1, node2: second, node3: away })) }).join('\n')
+
+  test('a host without data leaves only a recovery', () => {
+    expect(advice(empty)).toMatch(/^[^\n]+etcd-deploy recover --gone node3$/)
+  })
+
+  test('a disk that is not mounted may still have the data for a quorum', () => {
+    expect(advice({ ...empty, fstab: ['/var/lib/etcd'] })).toMatch(/^once the others have a quorum/)
+  })
 })

@@ -6,7 +6,8 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import type { KnownMember } from '#observe/data/known-members.ts'
 import { hasWholeMember } from '#observe/data/member-data.ts'
 import { isHealthy, isLeaderless, memberList, memberOfNode } from '#observe/members.ts'
-import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
+import { reached, reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
+import { learnersLeft } from '#preflight/quorum/lost.ts'
 import { namesOf } from '../restore/members.ts'
 import { startOver, type Restoration } from '../restore/recorded.ts'
 import { checkSameMembers } from '../restore/situation.ts'
@@ -61,9 +62,10 @@ export function checkQuorumIsLost(
     .filter(
       (name) =>
         listed?.some(({ node, hasNeverStarted }) => node === name && !hasNeverStarted) ??
-        memberOfNode(cluster, name, observed)?.isLearner !== true,
+        (memberOfNode(cluster, name, observed) ?? reached(observed, name)?.etcd?.status)?.isLearner !== true,
     )
-  const voters = listed?.length ?? total - (memberList(observed) ?? []).filter(({ isLearner }) => isLearner).length
+  const learners = memberList(observed)?.filter(({ isLearner }) => isLearner).length ?? learnersLeft(observed)
+  const voters = listed?.length ?? total - learners
   if (able.length < quorumOf(voters)) return []
   return refusal({
     message: 'enough members have their data, so the cluster can get its quorum back without losing a write',

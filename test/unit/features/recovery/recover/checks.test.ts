@@ -62,6 +62,14 @@ test('a learner does not count for the majority', () => {
   )
 })
 
+test('without a member list, a learner is known by its own answer', () => {
+  const learner = {
+    ...withData(),
+    etcd: etcd(of, 'node2', { healthy: false, members: undefined }, { isLearner: true }),
+  }
+  expect(text(checkQuorumIsLost(of, 3, observed(withData(), learner)))).toBe('accepted')
+})
+
 test('a host that refuses the login is not gone', () => {
   const refusing: ObservedHost = { kind: 'unreachable', error: new DeployError({ message: 'login failed' }) }
   expect(text(checkSilent(of, observed(empty, refusing)))).toBe('login failed')
