@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { suggestionsOf } from '../../instruments/check-suggestions.ts'
-import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, killHost, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { eventText, expectDone, problemsOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { nodesOf } from './members.ts'
@@ -77,3 +77,27 @@ test('a removal ends an add whose member votes, and a replacement needs its disk
   await expectDone(site.run(['member replace', 'node3', '--yes']))
   await expectDone(site.run(['plan', '--detailed-exitcode']))
 })
+
+test('a cancelled replacement leaves no record of a resting operation on the new host', { timeout }, async () => {
+  const records = () => hostOutput('node2', 'find /var/lib/etcd-deploy -name operation.json')
+  await labReset(['node2'])
+  await expectDone(site.run(['rotate-certs', '--ca', '--no-snapshot']))
+  const replace = ['member replace', 'node5', '--with', labHost('node2').address, '--yes', '--no-snapshot']
+  await site.run(replace, { killAfter: '"record-written"' })
+  expect(await records()).not.toBe('')
+  await expectDone(site.run(['member replace', 'node5', '--abort', '--yes']))
+  expect(await records()).toBe('')
+  await expectDone(site.run(['rotate-certs', '--ca', '--abort', '--no-pause']))
+})
+
+test(
+  'the advice leads to a recovery if one of four hosts is dead and another was reinstalled',
+  { timeout },
+  async () => {
+    await Promise.all([killHost('node5'), labReset(['node4'])])
+    const advice = async () => suggestionsOf((await site.run('status')).stdout).map((args) => args.join(' '))
+    await expect.poll(advice, { timeout: 90_000 }).toContainEqual(expect.stringMatching(/^recover --gone node5\b/))
+    await expectDone(site.run(['recover', '--gone', 'node5', '--yes']))
+    expect(await hostOutput('node4', 'etcdctl get kept --consistency s --print-value-only')).toBe('yes\n')
+  },
+)

@@ -9,6 +9,7 @@ import type { Cluster } from '#inventory/model.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reached, withFiles, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { guard } from '#preflight/quorum/restart.ts'
+import { restartStep } from '#steps/rolling-restart.ts'
 import restart from '../../../playbooks/restart.ts'
 import up from '../../../playbooks/up.ts'
 import { runs } from '../../long-run.ts'
@@ -259,6 +260,19 @@ test('restart plans all members that were started before, one in each wave, the 
   const [restartStage] = restart((reached(observed, 'node1')?.clock.latestMs ?? 0) + 1).stages
   const waves = allWaves(restartStage!, desiredState(before, observed, formed), observed)
   expect(waves.map((wave) => wave.map(({ takesDown }) => takesDown))).toEqual([['node2'], ['node3'], ['node1']])
+})
+
+test('without quorum, a stopped member gets its turn before one that still runs', () => {
+  const { hosts } = running(before)
+  const [node1, node3] = [reached({ hosts }, 'node1')!, reached({ hosts }, 'node3')!]
+  const observed = {
+    hosts: new Map(hosts)
+      .set('node1', { ...node1, etcd: { ...node1.etcd!, healthy: false } })
+      .set('node3', { ...node3, process: undefined, etcd: undefined }),
+  }
+  const step = restartStep({ name: 'restart', reasonFor: () => 'requested', replaces: () => [] })
+  const changes = step.next(desiredState(before, observed, formed), observed)
+  expect(changes.map(({ host: name }) => name)).toEqual(['node3', 'node1', 'node2'])
 })
 
 describe('from any mixture of states', () => {
