@@ -68,6 +68,11 @@ export function learners(cluster: Cluster, observed: ObservedState): NodeName[] 
   return matches.filter(({ member }) => member.isLearner).map((match) => nameIn(cluster, matches, match))
 }
 
+/** Without quorum, etcd returns no member list, but each learner reports its own role. */
+export function learnersLeft(observed: ObservedState): number {
+  return reachedHosts(observed).filter(([, { etcd }]) => etcd?.status?.isLearner === true).length
+}
+
 /** The name that `voters` gives to this member. */
 export function nameOf(cluster: Cluster, observed: ObservedState, { id }: Pick<MemberEntry, 'id'>): string {
   const matches = matchedMembers(cluster, observed) ?? []
@@ -142,6 +147,12 @@ function hostWithoutList(cluster: Cluster, name: NodeName, observed: ObservedSta
 /** The name of the member that runs on a host or would start there. */
 export function memberNameOn(cluster: Cluster, { process, files }: ReachedHost): string | undefined {
   return process?.environment['ETCD_NAME'] ?? envValues(files.get(layoutOf(cluster).env)?.text ?? '')['ETCD_NAME']
+}
+
+/** Whether the host of this node is set up for its member. Then the member is no longer at any earlier address. */
+export function isOnOwnHost(cluster: Cluster, name: NodeName, observed: ObservedState): boolean {
+  const on = reached(observed, name)
+  return on !== undefined && memberNameOn(cluster, on) === name
 }
 
 /** Returns `down` only if that is certain: no process, not ready yet, or the member reports no leader. */

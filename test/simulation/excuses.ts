@@ -47,7 +47,7 @@ const excuses: Excuse[] = [
   },
   {
     scenario: /^replace-in-downgrade$/,
-    finding: /^Honest: recover.* is refused: the database of node\d was written by etcd 3\.6/,
+    finding: /^Honest: recover.* is refused: the database of .+ was written by etcd 3\.6/,
     why: 'The inventory has the older release already, and only `recover` reads the data. It names the edit.',
   },
   {

@@ -7,7 +7,7 @@ import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { archivedDataOf } from '#observe/data/archived-data.ts'
 import { lacksData } from '#observe/data/member-data.ts'
-import { hasQuorum, isHealthy } from '#observe/members.ts'
+import { hasQuorum, isHealthy, learnersLeft } from '#observe/members.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { startAdvice } from '../start-advice.ts'
 import { typedOperation } from '../typed-operation.ts'
@@ -71,7 +71,8 @@ function ifLost(
     return [
       `if the data is really lost: switch off the host of ${name}, and finish the restore with ${name} in --gone; the other members then start over with their newest data`,
     ]
-  if (!hasQuorum(cluster, observed) && mayHaveData.length < quorumOf(cluster.nodes.length)) {
+  const learners = learnersLeft(observed)
+  if (!hasQuorum(cluster, observed) && mayHaveData.length - learners < quorumOf(cluster.nodes.length - learners)) {
     const left = mayHaveData.flatMap((node) => (reached(observed, node.name) === undefined ? [] : [node.name]))
     if (left.length > 0) return restoreDataOf(left)
     return [

@@ -1,10 +1,10 @@
 import { warningOn, type Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { isLeaderless, memberList } from '#observe/members.ts'
+import { isLeaderless, isOnOwnHost, memberList } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { isSamePlace } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
-import { recoverAdvice } from '../quorum/lost.ts'
+import { lostHosts, recoverAdvice } from '../quorum/lost.ts'
 
 /**
  * Without quorum, etcd does not return its member list. Then `pki/` shows whether the inventory lacks a member: the
@@ -14,7 +14,10 @@ export function leftOutMembers(cluster: Cluster, store: PkiStore | undefined, ob
   const waits = reachedHosts(observed).some(([, on]) => isLeaderless(on))
   if (!waits || memberList(observed) !== undefined) return []
   const members = store?.records.formed?.members ?? []
-  const missing = members.filter((member) => !cluster.nodes.some((node) => isSamePlace(node, member)))
+  const missing = members.filter(
+    (member) =>
+      !cluster.nodes.some((node) => isSamePlace(node, member)) && !isOnOwnHost(cluster, member.name, observed),
+  )
   if (missing.length === 0) return []
   const names = missing.map(({ name }) => name)
   return [
@@ -22,7 +25,10 @@ export function leftOutMembers(cluster: Cluster, store: PkiStore | undefined, ob
       code: 'member-not-in-inventory',
       message: `the inventory lacks this member (${missing.map(({ peer }) => peer.address).join(', ')}), but the others have no quorum and wait for it`,
       tried: 'compare the inventory with the members in pki/',
-      next: ['add it to the inventory again, and start it', recoverAdvice(names)],
+      next: [
+        'add it to the inventory again, and start it',
+        recoverAdvice([...new Set([...lostHosts(cluster, observed), ...names])]),
+      ],
     }),
   ]
 }

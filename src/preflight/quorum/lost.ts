@@ -4,7 +4,7 @@ import type { Cluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { lacksData } from '#observe/data/member-data.ts'
 import { mayBeLost } from '#observe/member-state.ts'
-import { isHealthy } from '#observe/members.ts'
+import { isHealthy, learnersLeft } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { unmounted } from '../data/missing.ts'
 import { typedOperation } from '../typed-operation.ts'
@@ -29,11 +29,6 @@ export function isQuorumLost(cluster: Cluster, observed: ObservedState, known?: 
   const left = members.filter((name) => !lost.includes(name) && !empty.includes(name))
   const learners = learnersLeft(observed)
   return members.some((name) => lost.includes(name)) && left.length - learners < quorumOf(members.length - learners)
-}
-
-/** Without quorum, etcd returns no member list, but each learner reports its own role. */
-export function learnersLeft(observed: ObservedState): number {
-  return reachedHosts(observed).filter(([, { etcd }]) => etcd?.status?.isLearner === true).length
 }
 
 /** The hosts that answer, but have no data for a vote. A restore empties hosts on purpose, and fills them again. */

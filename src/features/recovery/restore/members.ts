@@ -2,7 +2,7 @@ import { isSameMember, memberAt } from '#desired/recorded-members.ts'
 import { placeIn } from '#etcd/reported-url.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { memberList, memberNameOn } from '#observe/members.ts'
+import { isOnOwnHost, memberList } from '#observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { isSamePlace, type RecordedMember } from '#pki/state.ts'
 
@@ -38,13 +38,9 @@ export function missingMembers(
   old: readonly RecordedMember[],
   observed: ObservedState,
 ): RecordedMember[] {
-  const hasMoved = ({ name }: Node): boolean => {
-    const on = reached(observed, name)
-    return on !== undefined && memberNameOn(cluster, on) === name
-  }
   return [
     ...cluster.nodes.filter(({ name }) => reached(observed, name) === undefined),
-    ...old.filter((member) => !isAmong(cluster.nodes, member) && !hasMoved(member)),
+    ...old.filter((member) => !isAmong(cluster.nodes, member) && !isOnOwnHost(cluster, member.name, observed)),
   ]
 }
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 
 import type { PkiStore } from '#pki/store.ts'
 import { leftOutMembers } from '#preflight/members/left-out.ts'
-import { cluster, etcd, host } from '../../observe/samples.ts'
+import { away, cluster, etcd, host } from '../../observe/samples.ts'
 
 const of = cluster()
 const store = { records: { formed: { members: of.nodes } } } as unknown as PkiStore
@@ -19,4 +19,20 @@ test('names the member for which the others wait, although the inventory no long
 
 test('is silent if the others serve: the member may have been removed', () => {
   expect(leftOutMembers(edited, store, { hosts: new Map([['node1', host(of, 'node1')]]) })).toEqual([])
+})
+
+test('the recovery also names the lost hosts, as it needs all of them', () => {
+  const hosts = new Map([...observed.hosts, ['node2', away] as const])
+  expect(leftOutMembers(edited, store, { hosts })[0]?.error.next.join()).toContain('recover --gone node2,node3')
+})
+
+test('is silent if a replacement has set the member up on its new host', () => {
+  const nodes = of.nodes.map((node) =>
+    node.name === 'node3' ? { ...node, peer: { ...node.peer, address: '10.0.0.9' } } : node,
+  )
+  const node3 = host(of, 'node3', { etcd: waiting })
+  const on = (name: string) => ({ ...node3, process: { ...node3.process!, environment: { ETCD_NAME: name } } })
+  const problems = (name: string) => leftOutMembers({ ...of, nodes }, store, { hosts: new Map([['node3', on(name)]]) })
+  expect(problems('node3')).toEqual([])
+  expect(problems('another')).toHaveLength(1)
 })

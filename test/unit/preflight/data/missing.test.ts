@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest'
+
+import type { ObservedFile } from '#observe/state.ts'
+import { dataGone } from '#preflight/data/missing.ts'
+import { cluster, etcd, host, stopped } from '../../observe/samples.ts'
+
+const of = cluster()
+const directory: ObservedFile = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 0, modifiedS: 0 }
+const files = new Map(['', '/snap', '/wal'].map((below) => [`/var/lib/etcd/member${below}`, directory]))
+
+test.each([
+  ['voter', 'etcd-deploy member replace node1'],
+  ['learner', 'etcd-deploy recover'],
+])('without a leader, a wiped member beside a voter and a %s leads to %s', (role, command) => {
+  const leaderless = (name: string, isLearner: boolean) =>
+    host(of, name, {
+      files,
+      etcd: etcd(of, name, { healthy: false, members: undefined }, { leader: undefined, isLearner }),
+    })
+  const node1 = stopped(of, 'node1')
+  const hosts = new Map(
+    Object.entries({ node1, node2: leaderless('node2', false), node3: leaderless('node3', role === 'learner') }),
+  )
+  expect(dataGone(of, 'node1', node1, { observed: { hosts } })[0]?.error.next.at(-1)).toContain(command)
+})
