@@ -51,6 +51,11 @@ const excuses: Excuse[] = [
     why: 'The inventory has the older release already, and only `recover` reads the data. It names the edit.',
   },
   {
+    scenario: /^replace-in-tls-enable$/,
+    finding: /^Safe: recover.* passes a pause by itself$/,
+    why: 'The new cluster matches the inventory. Before its question, `recover` warns that clients with http lose access.',
+  },
+  {
     scenario: /^exec-rolling$/,
     finding: /^Honest: exec --rolling --continue is refused: the member is not healthy/,
     why: 'The command starts no member that it has not stopped. `status` names `start` before it.',

@@ -1,7 +1,8 @@
 # Before 3.4.25 and 3.5.8, a member with http and https on one port may pass gRPC requests over http to its TLS server, which rejects them.
 # This is random at each start and for each address (etcd issue 15495). Only another restart helps.
 
-answers() { can_read --consistency=s --command-timeout=1s; }
+# Over http, no certificate is a login, and the last stage of `tls enable` has removed the password already.
+answers() { can_read --consistency=s --command-timeout=1s || wants_user "$reply"; }
 fails_over_http() { # after point_to_member
   rest=$listens all=,$listens
   while [ "$rest" ]; do

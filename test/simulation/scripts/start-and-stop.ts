@@ -97,10 +97,7 @@ function isHealthy({ call: { world, machine }, connects, logIn, mayBeLearner, pe
     world.machines.some((other) => memberOn(world, other)?.name === node && canDial(world, machine, other))
   // `can_read` tries no login, but a member that asks for one has locked out a host without the program.
   const { wantsUser, hasProgram } = logIn()
-  // check-http.sh repeats the read over http, where no certificate is a login.
-  const urls = machine.process?.environment['ETCD_LISTEN_CLIENT_URLS']?.split(',') ?? []
-  const sharesPort = urls.some((url) => url.startsWith('http:') && urls.includes(url.replace('http:', 'https:')))
-  if (!hasProgram && (wantsUser || (sharesPort && world.etcd.store.auth.isOn))) return false
+  if (wantsUser && !hasProgram) return false
   return connects() && (mayBeLearner ? hasLeader : serves)(world, machine) && peers.every(dials)
 }
 
