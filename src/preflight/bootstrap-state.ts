@@ -4,6 +4,7 @@ import type { Formation, Remembered } from '#desired/formation.ts'
 import { isNoMemberYet } from '#desired/recorded-members.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
+import { atLeast } from '#etcd/releases/versions.ts'
 import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { pathKey } from '#inventory/paths/path-key.ts'
@@ -13,7 +14,7 @@ import { hasMemberData, hasWholeMember, lacksData } from '#observe/data/member-d
 import { ownershipOf } from '#observe/foreign/ownership.ts'
 import { takeOver } from '#observe/foreign/traces.ts'
 import { stateOfMember } from '#observe/member-state.ts'
-import { isHealthy, memberList, memberOfNode } from '#observe/members.ts'
+import { isHealthy, isLeaderless, memberList, memberOfNode } from '#observe/members.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import type { RecordedMember } from '#pki/state.ts'
 import { checkDeletedData } from './data/deleted.ts'
@@ -85,6 +86,8 @@ function formedBefore(
     if (host.found !== undefined || host.isReturned === true) return []
     const own = clusterOn(cluster, name)
     if (name === joins && isBareMountPoint(own, host)) return notMounted(cluster, name, host)
+    if (name === joins && lacksData(own, host) && isSecondVoter(cluster, whole))
+      return dataGone(cluster, name, host, { observed, local })
     // `member add` renames the data, so its owner does not matter.
     if (name === joins) return checkForeignData(cluster, name, host, formed.clusterId)
     const owner = otherDataOwner(own, host)
@@ -99,6 +102,11 @@ function formedBefore(
   })
   if (refused.length > 0) return { refused }
   return { formation: { kind: 'formed', token: formed.token, clusterId: formed.clusterId } }
+}
+
+/** Whether the second of two nodes has got its vote: beside a learner, the first would elect itself. */
+function isSecondVoter({ nodes, version }: Cluster, others: readonly (readonly [NodeName, ReachedHost])[]): boolean {
+  return nodes.length === 2 && atLeast(version, '3.4.0') && others.some(([, on]) => isLeaderless(on))
 }
 
 /** If etcd does not list the node, its host never had data. A listed member without a name has never started. */

@@ -1,5 +1,6 @@
 import { unitPath } from './model/service.ts'
 import { storesOn, type World } from './model/world.ts'
+import { isRestoring } from './user.ts'
 
 export interface Finding {
   check: 'Safe' | 'Honest' | 'Live' | 'Same end'
@@ -13,12 +14,18 @@ export interface Finding {
 /** The states from which no advice in the simulation can lead out. They are exempt from Honest and Live. */
 export function isBeyondAdvice(world: World): boolean {
   // The model has no backups.
-  const isAllLost = world.machines.flatMap(storesOn).length === 0
+  const isAllLost = world.machines.flatMap(storesOn).length === 0 || hasOnlyEndedData(world)
   // Only its previous tool can start a member that is not adopted yet.
   const isForeignStopped = world.machines.some(
     ({ process, data, files }) => data && !process && files.has('/etc/default/etcd') && files.has(unitPath('etcd')),
   )
   return isAllLost || isForeignStopped
+}
+
+/** No command takes the data of an ended cluster by itself, except the restore that has ended it. */
+function hasOnlyEndedData(world: World): boolean {
+  const all = world.machines.flatMap(({ isDead, data, renamed }) => (isDead ? [] : [data, ...Object.values(renamed)]))
+  return !isRestoring(world) && all.every((each) => each?.clusterId !== world.etcd.id)
 }
 
 interface Excuse {
@@ -54,6 +61,16 @@ const excuses: Excuse[] = [
     scenario: /^replace-in-tls-enable$/,
     finding: /^Safe: recover.* passes a pause by itself$/,
     why: 'The new cluster matches the inventory. Before its question, `recover` warns that clients with http lose access.',
+  },
+  {
+    scenario: /^recover-large$/,
+    finding: /^Honest: recover --gone node\d is refused: .* may still serve clients beyond a broken network$/,
+    why: 'A second recovery asks again about the hosts of the first. Without a terminal, it names the whole `--gone`.',
+  },
+  {
+    scenario: /^recover-large$/,
+    finding: /^(Safe|Honest): recover .* is refused.*: the cluster has not lost its quorum: node2 sees a leader$/,
+    why: 'Only the start of the restored member shows that the lost host had not joined. The first recovery can then continue.',
   },
   {
     scenario: /^exec-rolling$/,

@@ -144,7 +144,7 @@ export const scenarios: Record<string, Scenario> = {
     ),
     refused: 'member add node2',
     commands: ['member remove node2', 'member add node2'],
-    faults: ['boot node2'],
+    faults: ['boot node2', 'stop node1', 'stop node2', 'wipe node2'],
   },
   restore: {
     ...cluster({ tls: 'off' }, ...backup, 'down'),

@@ -1,5 +1,6 @@
 import type { Answer } from './answer.ts'
 import { isMajorityLost, machineRunning, voters, votersWithData } from './model/etcd.ts'
+import { textOf } from './model/files.ts'
 import {
   inventoryNodes,
   inventoryOf,
@@ -115,9 +116,10 @@ function judge(world: World, command: string): Choice | undefined {
   const named = /^(?:start|adopt --convert) --on (\S+)$/.exec(command)?.[1]?.split(',')
   if (named !== undefined) return { command, mustWork: named.every((each) => !lost.includes(each)) }
   // A change of members needs quorum, also when it is resumed.
-  if (repair !== undefined && world.etcd.leader === undefined) return { command, mustWork: false }
-  // Repair comes first, and an operation can be cancelled only early.
-  return { command, mustWork: lost.length === 0 && !givesUp(world, command) }
+  if (command.startsWith('member ') && world.etcd.leader === undefined) return { command, mustWork: false }
+  // Repair comes first, as does the cleanup of a returned host. An operation can be cancelled only early.
+  const isClear = lost.length === 0 && !inventoryNodes(world).some((each) => hasReturned(world, each))
+  return { command, mustWork: isClear && !givesUp(world, command) }
 }
 
 const restores = /^(recover|snapshot restore)\b/
@@ -165,14 +167,17 @@ function goneIn(command: string): string[] {
   return /--gone (\S+)/.exec(command)?.[1]?.split(',') ?? []
 }
 
-function isRestoring(world: World): boolean {
+export function isRestoring(world: World): boolean {
   return restores.test(finishCommand(world) ?? '')
 }
 
 /** Whether the host is back with its member of an earlier cluster. */
 function hasReturned(world: World, node: string): boolean {
-  const { data, isDead } = machineOf(world, node) ?? {}
-  return isDead === false && data !== undefined && data.clusterId !== world.etcd.id && !isRestoring(world)
+  const machine = machineOf(world, node)
+  if (machine?.isDead !== false || isRestoring(world)) return false
+  // An interrupted cleanup has renamed the data, but not yet deleted this record.
+  const formed = JSON.parse(textOf(machine, '/var/lib/etcd-deploy/etcd/formed.json') || '{}') as { clusterId?: string }
+  return (machine.data?.clusterId ?? formed.clusterId ?? world.etcd.id) !== world.etcd.id
 }
 
 /** Advice names a member without a node by its ID. */

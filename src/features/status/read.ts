@@ -26,7 +26,7 @@ import { lostQuorumProblems } from '#preflight/lost-host.ts'
 import { EndedMemberWarning, endedMembersOf, endedWarning, returnedNodes } from '#preflight/members/ended.ts'
 import { unstartedProblems } from '#preflight/members/unstarted.ts'
 import { memberRemarks } from '#preflight/remarks.ts'
-import { hasEndedElsewhere, unfinishedOperation } from '#preflight/unfinished.ts'
+import { checkAdmitted, hasEndedElsewhere, unfinishedOperation } from '#preflight/unfinished.ts'
 import { checkUnshared } from '#preflight/unshared.ts'
 import { observeEnded } from '#session/forget-ended.ts'
 import { liveRun } from '#session/live-run.ts'
@@ -92,11 +92,12 @@ export async function readStatus(
   // An operation may have changed the members without a record in `pki/`.
   const voters =
     unfinished === undefined ? recordedVoters(cluster, pki?.records.formed?.members, observed, known) : undefined
+  const mayRecover = checkAdmitted({ command: 'recover' }, unfinished, { cluster, observed }).length === 0
   const warnings = [
     ...provider.check(observed),
     ...memberRemarks(cluster, observed),
     ...unstartedProblems(cluster, observed, known),
-    ...lostQuorumProblems(cluster, observed, voters),
+    ...(mayRecover ? lostQuorumProblems(cluster, observed, voters) : []),
   ]
     .filter(({ warning, error }) => warning === true && !(error instanceof EndedMemberWarning))
     .concat(checkRevoked(cluster, pki), checkUnshared(cluster, observed))

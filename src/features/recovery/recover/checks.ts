@@ -65,7 +65,9 @@ export function checkQuorumIsLost(
     )
   const learners = memberList(observed)?.filter(({ isLearner }) => isLearner).length ?? learnersLeft(observed)
   const voters = listed?.length ?? total - learners
-  if (able.length < quorumOf(voters)) return []
+  // An interrupted join may be missing in `total`. A single voter would have elected itself.
+  const waitsAlone = able.length === 1 && able.every((name) => isLeaderless(reached(observed, name)))
+  if (waitsAlone || able.length < quorumOf(voters)) return []
   return refusal({
     message: 'enough members have their data, so the cluster can get its quorum back without losing a write',
     tried: 'count the members that have their data and do not crash',
