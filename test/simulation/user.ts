@@ -138,12 +138,11 @@ function judgeRestore(world: World, command: string): Choice | undefined {
   return { command, mustWork: isComplete && (source !== undefined || !needsDecision(world)) }
 }
 
-/** During `member replace --with`, the inventory has the new host of a node, and `pki/` still has the old one. */
+/** During `member replace --with`, the member counts as being on its old host until the new one is set up. */
 function isReplacedHostDead(world: World, node: string): boolean {
-  return (
-    localRecord(world)?.finish.endsWith(`member replace ${node}`) === true &&
-    world.machines.some((each) => each.node === node && each.isDead)
-  )
+  const isSetUp = machineOf(world, node)?.files.has('/etc/etcd/etcd.env') === true
+  const isReplaced = finishCommand(world) === `member replace ${node}`
+  return isReplaced && !isSetUp && world.machines.some((each) => each.node === node && each.isDead)
 }
 
 /** Whether the unfinished restore has lost data that it needs. It may then refuse, but must name a way to continue. */

@@ -70,6 +70,15 @@ test('without a member list, a learner is known by its own answer', () => {
   expect(text(checkQuorumIsLost(of, 3, observed(withData(), learner)))).toBe('accepted')
 })
 
+test('a member without a leader is not the only voter, even if pki/ knows no other', () => {
+  expect(text(checkQuorumIsLost(of, 1, observed(withData(), empty)))).toContain('enough members')
+  const waiting = {
+    ...withData(),
+    etcd: etcd(of, 'node1', { healthy: false, members: undefined }, { leader: undefined }),
+  }
+  expect(text(checkQuorumIsLost(of, 1, observed(waiting, empty)))).toBe('accepted')
+})
+
 test('a host that refuses the login is not gone', () => {
   const refusing: ObservedHost = { kind: 'unreachable', error: new DeployError({ message: 'login failed' }) }
   expect(text(checkSilent(of, observed(empty, refusing)))).toBe('login failed')

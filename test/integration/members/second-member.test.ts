@@ -1,0 +1,53 @@
+import { afterEach, beforeEach, expect, test } from 'vitest'
+
+import { suggestionsOf } from '../../instruments/check-suggestions.ts'
+import { hostOutput, labReset } from '../../lab/lab.ts'
+import { eventText, expectDone } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
+import { nodesOf } from './members.ts'
+
+const timeout = 240_000
+const add = ['member add', 'node2', '--yes']
+let site: Site
+
+beforeEach(async () => {
+  await labReset(['node1', 'node2'])
+  site = await newSite({ nodes: ['node1'] })
+  await expectDone(site.run('up'))
+  await hostOutput('node1', 'etcdctl put kept yes')
+  site.edit({ nodes: nodesOf('node1', 'node2') })
+}, timeout)
+afterEach(() => site.remove())
+
+async function addUntil(change: string): Promise<void> {
+  const killed = await site.run(add, { killAfter: `"change-end".*${change}` })
+  expect(killed.signal, eventText(killed)).toBe('SIGKILL')
+}
+
+async function expectAdvice(command: RegExp): Promise<void> {
+  const advice = async () => suggestionsOf((await site.run('status')).stdout).map((args) => args.join(' '))
+  await expect.poll(advice, { timeout: 90_000 }).toContainEqual(expect.stringMatching(command))
+}
+
+async function expectBoth(): Promise<void> {
+  await expectDone(site.run(['plan', '--detailed-exitcode']))
+  expect(await hostOutput('node2', 'etcdctl get kept --consistency s --print-value-only')).toBe('yes\n')
+}
+
+test('the first member starts beside a learner, and the add starts the second once it votes', { timeout }, async () => {
+  await addUntil('add node2 to')
+  await hostOutput('node1', 'systemctl stop etcd')
+  await expectDone(site.run(['start', '--on', 'node1']))
+  await addUntil('make node2 a voter')
+  await hostOutput('node2', 'systemctl stop etcd')
+  await expectDone(site.run(add))
+  await expectBoth()
+})
+
+test('the advice leads to a recovery if the second member loses its data once it votes', { timeout }, async () => {
+  await addUntil('make node2 a voter')
+  await labReset(['node2'])
+  await expectAdvice(/^recover\b/)
+  await expectDone(site.run(['recover', '--yes']))
+  await expectBoth()
+})
