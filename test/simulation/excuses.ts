@@ -49,8 +49,8 @@ const excuses: Excuse[] = [
   },
   {
     scenario: /^adopt$/,
-    finding: /^Honest: adopt --convert is refused: stopping node\d would lose quorum$/,
-    why: 'The command starts no member that was stopped after its conversion. `status` names `start` before it.',
+    finding: /^(Safe|Honest): adopt --convert is refused.*: stopping node\d would lose quorum$/,
+    why: 'The command starts only the member that it had stopped. For another, `status` names `start` before it.',
   },
   {
     scenario: /^replace-in-downgrade$/,
