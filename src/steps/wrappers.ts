@@ -2,6 +2,7 @@ import { dirname } from 'node:path/posix'
 
 import { shellFile } from '#base/shell-file.ts'
 import { layoutOf } from '#deployed/layout.ts'
+import { needsPassword } from '#deployed/login/layout.ts'
 import { etcdutlWrapper } from '#deployed/service/etcdctl-wrapper.ts'
 import { differing, putFiles, textFile, type DesiredFile } from '#desired/file.ts'
 import { areInstalled } from '#desired/installed-binaries.ts'
@@ -18,7 +19,11 @@ import { rootLogin } from './login/root-login.ts'
 /** Installs the commands `etcdctl` and `etcdutl` for users on the host, and the password with which etcdctl logs in. */
 export const etcdctl: EtcdStep = {
   name: 'etcdctl',
-  next: (desired, observed) => [...rootLogin.next(desired, observed), ...wrappers.next(desired, observed)],
+  // The login is there for as long as a wrapper calls it, also if the run is interrupted between the two.
+  next: (desired, observed) =>
+    (needsPassword(desired.cluster) ? [rootLogin, wrappers] : [wrappers, rootLogin]).flatMap((step) =>
+      step.next(desired, observed),
+    ),
 }
 
 const wrappers: Pick<EtcdStep, 'next'> = {

@@ -77,7 +77,7 @@ test('a member that is replaced in the pause of tls enable gets the password', {
   expect(await hostOutput('node3', 'etcdctl get kept --print-value-only')).toBe('yes\n')
   // The last stage removes the password while the members still serve http.
   await site.run(['tls enable', '--continue'], { killAfter: '"change-end".*"node1".*remove the password of root' })
-  await hostOutput('node1', '! test -e /etc/etcd-login && systemctl stop etcd')
+  await hostOutput('node1', '! test -e /etc/etcd-login && etcdctl get kept && systemctl stop etcd')
   await runWith(site, undefined, ['start'])
   await runWith(site, undefined, ['tls enable', '--continue'])
   await runWith(site, undefined, ['status'])
