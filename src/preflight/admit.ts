@@ -1,7 +1,7 @@
 import type { OperationRecord } from '#engine/operation.ts'
 import type { NodeName } from '#inventory/model.ts'
 import type { MemberState } from '#observe/member-state.ts'
-import { nodeOf, typedOperation, withSuspended, type TypedOperation } from './typed-operation.ts'
+import { nodeOf, nodesOf, typedOperation, withSuspended, type TypedOperation } from './typed-operation.ts'
 
 /** A command that would change the cluster. Those with a record are named as in that record. */
 export type Request =
@@ -63,10 +63,10 @@ export function admit(request: Request, record: OperationRecord | undefined, sta
         ? admit({ ...request, command: 'start' }, record, stateOf)
         : refuse
     case 'start':
-      // Only the operation itself may start the member that it adds or removes.
+      // Only the operation itself may start the member that it adds or removes. But it needs a quorum, which may need that member.
       return runIf(
         !['restore', 'unknown', 'unreadable'].includes(operation.name) &&
-          withSuspended(record).every((each) => request.on?.has(nodeOf(each) ?? '') !== true),
+          nodesOf(record).every((node) => request.on?.has(node) !== true || isDownWithoutList(stateOf(node))),
       )
     case 'keys restore':
       return runIf(operation.name !== 'restore')
@@ -89,6 +89,10 @@ const refuse: Admission = { does: 'refuse' }
 
 function runIf(isAdmitted: boolean): Admission {
   return isAdmitted ? { does: 'run' } : refuse
+}
+
+function isDownWithoutList({ kind, id }: MemberState): boolean {
+  return kind === 'down' && id === undefined
 }
 
 type MemberRequest = Extract<Request, { node: NodeName }>

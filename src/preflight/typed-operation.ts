@@ -55,3 +55,8 @@ export function nodeOf(record: OperationRecord): NodeName | undefined {
 export function withSuspended(record: OperationRecord | undefined): OperationRecord[] {
   return record === undefined ? [] : [record, ...withSuspended(record.suspended)]
 }
+
+/** The nodes that this operation and the suspended ones add, remove or replace. */
+export function nodesOf(record: OperationRecord | undefined): NodeName[] {
+  return withSuspended(record).flatMap((each) => nodeOf(each) ?? [])
+}

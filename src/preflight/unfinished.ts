@@ -153,7 +153,8 @@ function commandsFor(
   ]
   if (operation.name === 'restore' && !operation.canCancel) return [...ways, `or end the cluster: ${suggest`down`}`]
   const stateOf: StateOf = (name) => {
-    if (!away.includes(name)) return members?.stateOf(name) ?? { kind: 'healthy' }
+    const state = members?.stateOf(name) ?? { kind: 'healthy' }
+    if (!away.includes(name) || state.kind === 'absent') return state
     // Without the member list, the node of an add may not be a member yet.
     return { kind: operation.name === 'member add' && name === operation.node ? 'absent' : 'lost' }
   }

@@ -53,6 +53,16 @@ const excuses: Excuse[] = [
     why: 'The command starts only the member that it had stopped. For another, `status` names `start` before it.',
   },
   {
+    scenario: /^grow-from-one$/,
+    finding: /^Honest: member (add|remove) node\d is refused: the operation member add is unfinished$/,
+    why: 'This advice is for a later node. `status` also names the unfinished add, and the refusal puts that first.',
+  },
+  {
+    scenario: /^replace-of-two$/,
+    finding: /^Honest: recover.* is refused: (the data of node2 may be damaged|no host has data or a backup)/,
+    why: 'The only voter is lost. Only `recover` reads the data of the removed member, and it names each source for `--from`.',
+  },
+  {
     scenario: /^replace-in-downgrade$/,
     finding: /^Honest: recover.* is refused: the database of .+ was written by etcd 3\.6/,
     why: 'The inventory has the older release already, and only `recover` reads the data. It names the edit.',

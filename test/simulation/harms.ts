@@ -13,8 +13,14 @@ export function harmsOf(
   command: string,
 ): (world: World) => string | undefined {
   const [, replaced = ''] = /^member replace (\S+)/.exec(command) ?? []
+  const isMeant = (id: string): boolean =>
+    scenario.commands.includes(command) && before.etcd.members.some((member) => member.id === id)
   const working = start.etcd.members.find(
-    (member) => member.name === replaced && machineRunning(start, member) && !lostNodes(start).includes(replaced),
+    (member) =>
+      member.name === replaced &&
+      !isMeant(member.id) &&
+      machineRunning(start, member) &&
+      !lostNodes(start).includes(replaced),
   )
   const mayStop = command.includes('--allow-downtime') || endsCluster(start, command)
   const mustBeClosed = before.etcd.store.auth.isOn && command !== 'auth disable'

@@ -69,6 +69,17 @@ export const scenarios: Record<string, Scenario> = {
     commands: ['member replace node5'],
     faults: ['wipe node3', 'wipe node5', 'kill node5'],
   },
+  // Each of two voters holds the quorum.
+  'replace-of-two': {
+    ...cluster({ nodes: 2, tls: 'off' }, 'put first'),
+    commands: ['member replace node2'],
+    faults: ['stop node1', 'stop node2', 'wipe node2', 'kill node2'],
+  },
+  'grow-from-one': {
+    ...cluster({ nodes: 3, members: 1, tls: 'off' }, 'enter node2', 'put first'),
+    commands: ['member add node2 node3'],
+    faults: ['stop node1', 'stop node2', 'wipe node2'],
+  },
   'change-ip': {
     ...cluster({ hasSecondAddresses: true }),
     commands: ['change-ip --map 10.0.0.1=10.0.1.1,10.0.0.2=10.0.1.2'],

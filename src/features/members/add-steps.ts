@@ -6,7 +6,6 @@ import { minorSeries } from '#etcd/releases/versions.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { outsideClientUrls, peerUrl } from '#inventory/network/urls.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { hasWholeMember } from '#observe/data/member-data.ts'
 import { neededBytes } from '#observe/data/stored-database.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
 import { isHealthy, mayBeMember, memberArguments, memberList, memberOfNode, withMembers } from '#observe/members.ts'
@@ -91,7 +90,7 @@ export const startNewMember: EtcdStep = {
     if (
       node === undefined ||
       member === undefined ||
-      (entryOf(desired, observed) === undefined && !mayHoldQuorum(desired.cluster, node, observed)) ||
+      entryOf(desired, observed) === undefined ||
       serves(desired, observed)
     )
       return []
@@ -164,17 +163,6 @@ export function entryOf(
 ): MemberEntry | undefined {
   const node = newMember(desired)
   return node && memberOfNode(desired.cluster, node.name, observed)
-}
-
-/** A second voter that stops takes the quorum with it, and so the member list that would show its entry. */
-function mayHoldQuorum(cluster: Cluster, node: Node, observed: ObservedState): boolean {
-  const on = reached(observed, node.name)
-  return (
-    !knowsMembers(observed) &&
-    on !== undefined &&
-    on.process === undefined &&
-    hasWholeMember(clusterOn(cluster, node), on)
-  )
 }
 
 function serves(desired: DesiredState, observed: ObservedState): boolean {

@@ -2,18 +2,17 @@ import { suggest } from '#base/suggest.ts'
 import { refusal, type Problem } from '#engine/problem.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
-import { stateOfMember } from '#observe/member-state.ts'
-import { memberHost, voters } from '#observe/members.ts'
+import { memberHost, memberList, voters } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { nodeOf } from '../typed-operation.ts'
 import { unfinishedOperation } from '../unfinished.ts'
 
 /** Members that start without a quorum would only wait for the others. */
 export function checkStartQuorum(cluster: Cluster, observed: ObservedState, targets: ReadonlySet<NodeName>): Problem[] {
-  const all = voters(cluster, observed).filter(({ name }) => !isStillToJoin(cluster, name, observed))
+  const all = voters(cluster, observed)
   const running = all.filter(({ name, health }) => health === 'healthy' || runs(name))
   const started = all.filter(({ name }) => !running.some((each) => each.name === name) && isStarted(name))
-  const needed = quorumOf(all.length)
+  const needed = quorumOf(all.length - Number(mayLackOneVoter(observed)))
   if (running.length + started.length >= needed) return []
   const absent = cluster.nodes.filter(({ name }) => reached(observed, name) === undefined).map(({ name }) => name)
   const others = absent.length === 0 ? '' : ` (not reached: ${absent.join(', ')})`
@@ -43,9 +42,8 @@ export function checkStartQuorum(cluster: Cluster, observed: ObservedState, targ
   }
 }
 
-/** Without a member list, every node counts as a voter. But that of an unfinished add has no vote before it has data. */
-function isStillToJoin(cluster: Cluster, name: NodeName, observed: ObservedState): boolean {
+/** Without a member list, every node counts as a voter. But that of an unfinished change of members may have no vote. */
+function mayLackOneVoter(observed: ObservedState): boolean {
   const record = unfinishedOperation(observed, undefined)
-  const { kind, id } = stateOfMember(cluster, name, observed)
-  return record?.name === 'member add' && nodeOf(record) === name && kind === 'without data' && id === undefined
+  return memberList(observed) === undefined && record !== undefined && nodeOf(record) !== undefined
 }

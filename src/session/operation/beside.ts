@@ -19,5 +19,8 @@ export async function besideOperation(
   const unfinished = await recordedOperation(session.state, observed)
   refuse(session, checkAdmitted(request, unfinished, { cluster: session.cluster, observed }))
   if (unfinished === undefined) return { unfinished, change: {} }
-  return { unfinished, change: { ...(await knownOperation(unfinished))?.running, operation: recordNames(unfinished) } }
+  const { leaves, ...running } = (await knownOperation(unfinished))?.running ?? {}
+  // A run ignores the host of a leaving member, so it could not start that member for the quorum.
+  const isIgnored = leaves !== undefined && session.on?.has(leaves.name) !== true
+  return { unfinished, change: { ...running, ...(isIgnored && { leaves }), operation: recordNames(unfinished) } }
 }

@@ -29,19 +29,34 @@ async function expectAdvice(command: RegExp): Promise<void> {
   await expect.poll(advice, { timeout: 90_000 }).toContainEqual(expect.stringMatching(command))
 }
 
+async function stopAndStartSecond(): Promise<void> {
+  await hostOutput('node2', 'systemctl stop etcd')
+  await expectAdvice(/^start --on node2\b/)
+  await expectDone(site.run(['start', '--on', 'node2']))
+}
+
 async function expectBoth(): Promise<void> {
   await expectDone(site.run(['plan', '--detailed-exitcode']))
   expect(await hostOutput('node2', 'etcdctl get kept --consistency s --print-value-only')).toBe('yes\n')
 }
 
-test('the first member starts beside a learner, and the add starts the second once it votes', { timeout }, async () => {
+test('either member can be started during an add, a replacement and a removal', { timeout }, async () => {
   await addUntil('add node2 to')
   await hostOutput('node1', 'systemctl stop etcd')
   await expectDone(site.run(['start', '--on', 'node1']))
   await addUntil('make node2 a voter')
-  await hostOutput('node2', 'systemctl stop etcd')
+  await stopAndStartSecond()
   await expectDone(site.run(add))
+  const replace = ['member replace', 'node2', '--yes']
+  await site.run(replace, { killAfter: '"change-end".*make node2 a voter' })
+  await stopAndStartSecond()
+  await expectDone(site.run(replace))
   await expectBoth()
+  const remove = ['member remove', 'node2', '--yes']
+  await site.run(remove, { killAfter: '"record-written"' })
+  site.edit({ nodes: nodesOf('node1', 'node2') })
+  await stopAndStartSecond()
+  await expectDone(site.run(remove))
 })
 
 test('the advice leads to a recovery if the second member loses its data once it votes', { timeout }, async () => {

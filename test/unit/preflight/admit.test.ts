@@ -81,6 +81,14 @@ test('planned work waits, and members change one at a time', () => {
   expect(admitted({ command: 'start', on: new Set(['node4']) })).toEqual(planned)
 })
 
+test('the member of an operation can be started by name if there is no quorum', () => {
+  const start = { command: 'start', on: new Set(['node4']) } as const
+  const does = (state: MemberState) => admit(start, operations['member replace'], () => state).does
+  expect(does({ kind: 'down' })).toBe('run')
+  expect(does({ kind: 'down', id: 'new' })).toBe('refuse')
+  expect(does({ kind: 'without data' })).toBe('refuse')
+})
+
 test('no restore ends another one, unless that has served and lost its quorum', () => {
   expect(admitted({ command: 'recover' })).not.toContain('snapshot restore --replace')
   const served = recordOf('snapshot restore --replace', { onHost: {} })

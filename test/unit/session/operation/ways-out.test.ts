@@ -9,7 +9,7 @@ import { sampleSession } from '../sample-session.ts'
 const of = cluster()
 const record: OperationRecord = {
   name: 'member replace',
-  args: { node: 'node2', oldId: 'b2' },
+  args: { node: 'node2', id: 'b2' },
   finish: 'etcd-deploy member replace node2',
   since: '',
   controller: '',
