@@ -1,5 +1,5 @@
 import { mkdtemp, rm } from 'node:fs/promises'
-import { arch, cpus, release as kernel, tmpdir, totalmem } from 'node:os'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 import { sourceHash } from '../test/gate/where-run.ts'
@@ -11,6 +11,7 @@ import { measureClients } from './clients/run.ts'
 import { largeText } from './large/report.ts'
 import { largeWorks } from './large/rows.ts'
 import { measureLarge, type LargeCase } from './large/run.ts'
+import { machine } from './machine.ts'
 import { measureMany } from './many.ts'
 import { measure } from './measure.ts'
 import { median } from './median.ts'
@@ -113,14 +114,4 @@ async function versionSeconds({ folder, rounds }: Bench): Promise<number> {
   for (let left = rounds * 5; left > 0; left--)
     seconds.push((await measure(ownCommand(['--version'], { folder }, []), folder)).cost.seconds)
   return median(seconds)
-}
-
-function machine(): Report['machine'] {
-  const processors = cpus()
-  return {
-    processor: processors[0]?.model.trim() || arch(),
-    cores: processors.length,
-    memoryGiB: Math.round(totalmem() / 2 ** 30),
-    kernel: kernel(),
-  }
 }

@@ -30,7 +30,7 @@ that are in flight while the leadership moves, so clients must repeat a failed w
 
 \`npm run bench\` writes this page. All times are seconds: the median, with the least and the most. The controller and the hosts share
 ${machine.cores} cores (${machine.processor}) of a virtual machine whose speed varies, so compare figures only within a row.
-The versions are ${used.join(', ')}.
+The versions are ${used.join(', ')}.${clients.processor === machine.processor ? '' : `\nThe clients were measured on another processor: ${clients.processor}.`}
 
 ## Small clusters
 

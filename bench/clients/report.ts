@@ -17,6 +17,7 @@ export interface Seen {
 export interface ClientReport {
   date: string
   program: string
+  processor: string
   rounds: number
   rows: { work: string; direct: Seen; proxied: Seen }[]
 }

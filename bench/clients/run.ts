@@ -9,6 +9,7 @@ import { clientsOf } from '../../test/integration/support/cluster.ts'
 import { newCluster } from '../../test/integration/support/new-cluster.ts'
 import type { Site } from '../../test/integration/support/site.ts'
 import { hostOutput, labHost, labReset } from '../../test/lab/lab.ts'
+import { machine } from '../machine.ts'
 import type { Peer } from '../options.ts'
 import type { Bench } from '../situation.ts'
 import { seenIn, type ClientReport } from './report.ts'
@@ -39,7 +40,13 @@ export async function measureClients(peers: readonly Peer[], bench: Bench): Prom
     direct: seenIn(same.flatMap(({ direct }) => direct)),
     proxied: seenIn(same.flatMap(({ proxied }) => proxied)),
   }))
-  return { date: new Date().toISOString(), program: sourceHash(), rounds: bench.rounds, rows }
+  return {
+    date: new Date().toISOString(),
+    program: sourceHash(),
+    processor: machine().processor,
+    rounds: bench.rounds,
+    rows,
+  }
 }
 
 async function clusterWithProxy(): Promise<Site> {
