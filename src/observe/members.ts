@@ -172,6 +172,11 @@ export function isLeaderless(on: ReachedHost | undefined): boolean {
   return status === undefined ? lacksLeader : status.leader === undefined
 }
 
+/** The same, or the member has started without a quorum: then it answers nothing. */
+export function waitsForPeers(on: ReachedHost | undefined): boolean {
+  return isLeaderless(on) || (on?.unit.active === 'activating' && on.unit.sub === 'start')
+}
+
 export function isLeader(host: Pick<ReachedHost, 'etcd'>): boolean {
   const status = host.etcd?.status
   return status !== undefined && status.leader === status.memberId

@@ -14,7 +14,7 @@ import { hasMemberData, hasWholeMember, lacksData } from '#observe/data/member-d
 import { ownershipOf } from '#observe/foreign/ownership.ts'
 import { takeOver } from '#observe/foreign/traces.ts'
 import { stateOfMember } from '#observe/member-state.ts'
-import { isHealthy, isLeaderless, memberList, memberOfNode } from '#observe/members.ts'
+import { isHealthy, memberList, memberOfNode, waitsForPeers } from '#observe/members.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import type { RecordedMember } from '#pki/state.ts'
 import { checkDeletedData } from './data/deleted.ts'
@@ -106,7 +106,7 @@ function formedBefore(
 
 /** Whether the second of two nodes has got its vote: beside a learner, the first would elect itself. */
 function isSecondVoter({ nodes, version }: Cluster, others: readonly (readonly [NodeName, ReachedHost])[]): boolean {
-  return nodes.length === 2 && atLeast(version, '3.4.0') && others.some(([, on]) => isLeaderless(on))
+  return nodes.length === 2 && atLeast(version, '3.4.0') && others.some(([, on]) => waitsForPeers(on))
 }
 
 /** If etcd does not list the node, its host never had data. A listed member without a name has never started. */

@@ -4,6 +4,7 @@ import type { OperationRecord } from '#engine/operation.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { admit } from './admit.ts'
+import { checkStartQuorum } from './quorum/start.ts'
 import { nodesOf } from './typed-operation.ts'
 import { statesIn, unfinishedOperation } from './unfinished.ts'
 
@@ -24,7 +25,9 @@ export function startAdvice(
   )
   // The member of an operation may be damaged or removed, so it is the last resort.
   const names = admitted.filter((name) => !nodesOf(unfinished).includes(name))
-  if (names.length === 0) return { names: admitted, line: suggest`start --on ${admitted.join(',')}` }
+  const suffice = names.length > 0 && checkStartQuorum(cluster, observed, new Set(names)).length === 0
+  if (!suffice && admitted.length > names.length)
+    return { names: admitted, line: suggest`start --on ${admitted.join(',')}` }
   // Without `--on`, these members would make the command fail.
   const hasObstacle = all.some((name) => ['without data', 'lost'].includes(stateOf(name).kind))
   return { names, line: hasObstacle ? suggest`start --on ${names.join(',')}` : suggest`start` }

@@ -58,9 +58,14 @@ const excuses: Excuse[] = [
     why: 'This advice is for a later node. `status` also names the unfinished add, and the refusal puts that first.',
   },
   {
+    scenario: /^replace-(of-two|stopped)$/,
+    finding: /^(Safe|Honest): recover.* is refused.*: the data of node\d may be damaged/,
+    why: 'Only `recover` finds that the removed member cannot start. It then names each source for `--from`.',
+  },
+  {
     scenario: /^replace-of-two$/,
-    finding: /^Honest: recover.* is refused: (the data of node2 may be damaged|no host has data or a backup)/,
-    why: 'The only voter is lost. Only `recover` reads the data of the removed member, and it names each source for `--from`.',
+    finding: /^Honest: recover.* is refused: no host has data or a backup/,
+    why: 'The only voter is lost. The refusal names the snapshot that the replacement has saved.',
   },
   {
     scenario: /^replace-in-downgrade$/,

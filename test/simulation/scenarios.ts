@@ -78,7 +78,12 @@ export const scenarios: Record<string, Scenario> = {
   'grow-from-one': {
     ...cluster({ nodes: 3, members: 1, tls: 'off' }, 'enter node2', 'put first'),
     commands: ['member add node2 node3'],
-    faults: ['stop node1', 'stop node2', 'wipe node2'],
+    faults: ['stop node1', 'stop node2', 'wipe node2', 'wipe node2; boot node1'],
+  },
+  'replace-stopped': {
+    ...cluster({ tls: 'off' }, 'put first', 'stop node3'),
+    commands: ['member replace node3'],
+    faults: ['kill node1', 'kill node1; stop node2'],
   },
   'change-ip': {
     ...cluster({ hasSecondAddresses: true }),

@@ -10,7 +10,7 @@ import type { Node } from '#inventory/model.ts'
 import { withoutNode } from '#inventory/without-node.ts'
 import { observeAfterElection } from '#observe/after-election.ts'
 import { hasLostData, stateOfMember } from '#observe/member-state.ts'
-import { isRemoved, memberList } from '#observe/members.ts'
+import { isHealthy, isRemoved, memberList } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import type { Left } from '#pki/state.ts'
 import { checkUnfinished, recordNames } from '#preflight/unfinished.ts'
@@ -153,9 +153,11 @@ async function planOf(
   return {
     record,
     check: async () => {
+      // The check would assume that the old member of a suspended replacement has lost its data already.
+      const { joins = '', ...withoutJoin } = running
       if (own === undefined || (wasClaimed === true && !isRemoved(target.id, observed)))
         await refuseEarly(session, observed, {
-          ...running,
+          ...(isHealthy(reached(observed, joins)) ? withoutJoin : running),
           operation: [operationName, ...recordNames(unfinished)],
           recorded: record,
           on,

@@ -4,7 +4,7 @@ import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { memberHost, memberList, voters } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
-import { nodeOf } from '../typed-operation.ts'
+import { nodesOf } from '../typed-operation.ts'
 import { unfinishedOperation } from '../unfinished.ts'
 
 /** Members that start without a quorum would only wait for the others. */
@@ -12,7 +12,7 @@ export function checkStartQuorum(cluster: Cluster, observed: ObservedState, targ
   const all = voters(cluster, observed)
   const running = all.filter(({ name, health }) => health === 'healthy' || runs(name))
   const started = all.filter(({ name }) => !running.some((each) => each.name === name) && isStarted(name))
-  const needed = quorumOf(all.length - Number(mayLackOneVoter(observed)))
+  const needed = quorumOf(all.length - Number(all.some(({ name }) => mayLackVote(name, observed))))
   if (running.length + started.length >= needed) return []
   const absent = cluster.nodes.filter(({ name }) => reached(observed, name) === undefined).map(({ name }) => name)
   const others = absent.length === 0 ? '' : ` (not reached: ${absent.join(', ')})`
@@ -43,7 +43,6 @@ export function checkStartQuorum(cluster: Cluster, observed: ObservedState, targ
 }
 
 /** Without a member list, every node counts as a voter. But that of an unfinished change of members may have no vote. */
-function mayLackOneVoter(observed: ObservedState): boolean {
-  const record = unfinishedOperation(observed, undefined)
-  return memberList(observed) === undefined && record !== undefined && nodeOf(record) !== undefined
+function mayLackVote(name: NodeName, observed: ObservedState): boolean {
+  return memberList(observed) === undefined && nodesOf(unfinishedOperation(observed, undefined)).includes(name)
 }

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 
 import { suggestionsOf } from '../../instruments/check-suggestions.ts'
-import { hostOutput, labReset } from '../../lab/lab.ts'
+import { hostOutput, killHost, labReset } from '../../lab/lab.ts'
 import { eventText, expectDone } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { nodesOf } from './members.ts'
@@ -63,6 +63,21 @@ test('the advice leads to a recovery if the second member loses its data once it
   await addUntil('make node2 a voter')
   await labReset(['node2'])
   await expectAdvice(/^recover\b/)
+  // After a start without quorum, a member no longer says that it has no leader.
+  await hostOutput('node1', 'systemctl stop etcd; systemctl start --no-block etcd')
+  await expectAdvice(/^recover\b/)
   await expectDone(site.run(['recover', '--yes']))
+  await expectBoth()
+})
+
+test('the advice leads out if a voter dies while a removed member still has its data', { timeout }, async () => {
+  await labReset(['node3'])
+  site.edit({ nodes: nodesOf('node1', 'node2', 'node3') })
+  await expectDone(site.run(['member add', 'node2', 'node3', '--yes']))
+  await hostOutput('node3', 'systemctl stop etcd')
+  await site.run(['member replace', 'node3', '--yes'], { killAfter: '"change-end".*remove node3 from' })
+  await killHost('node1')
+  await expectAdvice(/^recover --gone node1\b/)
+  await expectDone(site.run(['recover', '--gone', 'node1', '--from', 'node2', '--yes']))
   await expectBoth()
 })

@@ -156,6 +156,17 @@ describe('start', () => {
     expect(errorsOf(checkStartQuorum(of, one, new Set(['node2'])))[0]).toBeUndefined()
   })
 
+  test('counts one voter less only if the node of an unfinished operation is among them', () => {
+    const two = { ...of, nodes: of.nodes.slice(0, 2) }
+    const problems = (node: string) => {
+      const operation = { name: 'member remove', args: { node }, finish: 'x', since: '', controller: '', told: [] }
+      const hosts = new Map(two.nodes.map(({ name }) => [name, { ...stopped(of, name), operation }]))
+      return checkStartQuorum(two, { hosts }, new Set(['node1']))
+    }
+    expect(problems('node2')).toEqual([])
+    expect(problems('node3')).toHaveLength(1)
+  })
+
   test('does not count unreachable hosts', () => {
     const lost = { hosts: new Map([...none.hosts, ['node2', away] as const, ['node3', away] as const]) }
     expect(errorsOf(checkStartQuorum(of, lost, all))[0]?.answered).toMatch(

@@ -5,8 +5,9 @@ import type { Cluster, Node } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import type { KnownMember } from '#observe/data/known-members.ts'
 import { hasWholeMember } from '#observe/data/member-data.ts'
-import { isHealthy, isLeaderless, learnersLeft, memberList, memberOfNode } from '#observe/members.ts'
+import { isHealthy, isLeaderless, learnersLeft, memberList, memberOfNode, waitsForPeers } from '#observe/members.ts'
 import { reached, reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
+import { mayHaveLeft } from '#preflight/quorum/may-have-left.ts'
 import { namesOf } from '../restore/members.ts'
 import { startOver, type Restoration } from '../restore/recorded.ts'
 import { checkSameMembers } from '../restore/situation.ts'
@@ -61,12 +62,13 @@ export function checkQuorumIsLost(
     .filter(
       (name) =>
         listed?.some(({ node, hasNeverStarted }) => node === name && !hasNeverStarted) ??
-        (memberOfNode(cluster, name, observed) ?? reached(observed, name)?.etcd?.status)?.isLearner !== true,
+        (!mayHaveLeft(cluster, observed).includes(name) &&
+          (memberOfNode(cluster, name, observed) ?? reached(observed, name)?.etcd?.status)?.isLearner !== true),
     )
   const learners = memberList(observed)?.filter(({ isLearner }) => isLearner).length ?? learnersLeft(observed)
   const voters = listed?.length ?? total - learners
   // An interrupted join may be missing in `total`. A single voter would have elected itself.
-  const waitsAlone = able.length === 1 && able.every((name) => isLeaderless(reached(observed, name)))
+  const waitsAlone = able.length === 1 && able.every((name) => waitsForPeers(reached(observed, name)))
   if (waitsAlone || able.length < quorumOf(voters)) return []
   return refusal({
     message: 'enough members have their data, so the cluster can get its quorum back without losing a write',
