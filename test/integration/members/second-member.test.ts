@@ -31,7 +31,8 @@ async function expectAdvice(command: RegExp): Promise<void> {
 
 async function stopAndStartSecond(): Promise<void> {
   await hostOutput('node2', 'systemctl stop etcd')
-  await expectAdvice(/^start --on node2\b/)
+  const status = async () => (await site.run('status')).stdout
+  await expect.poll(status, { timeout: 30_000 }).toContain('start it with: etcd-deploy start --on node2')
   await expectDone(site.run(['start', '--on', 'node2']))
 }
 
