@@ -81,11 +81,12 @@ for (const [kind, options] of kinds)
       const etcdctl = await installEtcdctl('node5', site.inventory.version)
       const addresses = members.map((name) => labHost(name).address)
       const first = `--endpoints https://${addresses[0]}:2379`
-      // Like check_http -C, this fetches the member's certificate and has none of its own.
+      // Like check_http -C, this fetches the member's certificate and has none of its own. etcdctl 3.4 skips the
+      // verification only with --insecure-transport=false.
       await startOn(
         'node5',
         'monitor',
-        `while :; do ${etcdctl} ${first} --insecure-skip-tls-verify --command-timeout 1s get a; sleep 2; done`,
+        `while :; do ${etcdctl} ${first} --insecure-transport=false --insecure-skip-tls-verify --command-timeout 1s get a; sleep 2; done`,
       )
       await startOn(
         'node5',
