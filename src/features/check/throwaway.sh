@@ -20,8 +20,8 @@ trap 'exit 1' HUP INT TERM PIPE
 mkdir -p -- "$programs" "$wal" "$data"
 install_files
 
-port=$(free_port 23790)
-peer=http://127.0.0.1:$(free_port $((port + 1)))
+port=$(free_port)
+peer=http://127.0.0.1:$(free_port "$port")
 # It has the priority of a member. `timeout` ends it even if this script is killed.
 env -i PATH="$PATH" ETCD_UNSUPPORTED_ARCH=arm64 timeout -k 3 100 nice -n -10 "$etcd" --name check --data-dir "$data/data" --wal-dir "$wal/wal" \
   --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" --initial-cluster "check=$peer" --quota-backend-bytes 67108864 \

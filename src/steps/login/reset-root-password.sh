@@ -10,7 +10,7 @@ folder=$1 etcd=$2 user=$3 group=$4 password=$5 nl='
 read_unit
 settings=$(tr '\0' '\n' <"/proc/$pid/environ" | grep '^ETCD_' |
   grep -vE '^ETCD_(LISTEN_(CLIENT|METRICS)_|CLIENT_|(CERT|KEY|CA|TRUSTED_CA)_FILE=|CIPHER_SUITES=)')
-url=https://127.0.0.1:$(free_port 42379)
+url=https://127.0.0.1:$(free_port)
 trap 'stop_waiting; rm -rf -- "$folder"' EXIT
 rm -rf -- "$folder"; mkdir -m 750 -- "$folder"; chgrp "$group" "$folder"
 install_files

@@ -7,7 +7,7 @@ import { etcdctlWrapper } from '#deployed/service/etcdctl-wrapper.ts'
 import { unitText } from '#deployed/service/unit.ts'
 import { namingWriter, thisWriter, writerOf } from '#deployed/service/written-by.ts'
 import { backlogJob, journalJob } from '#features/backups/job/journal-texts.ts'
-import { backupJob } from '#features/backups/job/texts.ts'
+import { backupJob, restoreTest } from '#features/backups/job/texts.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { cluster } from '../observe/samples.ts'
 
@@ -24,6 +24,7 @@ const revisions = [
   '732e6739c3ef44be',
   'd28005b96e921e02',
   '45aaf55c5a044b95',
+  'c77b9d4eea7a734c',
 ]
 
 test('each change of the files on hosts has its own revision', () => {
@@ -45,6 +46,7 @@ test('each change of the files on hosts has its own revision', () => {
         unitText(of, node, 219),
         unitText(of, node, 252),
         backupJob(of),
+        restoreTest(of),
         journalJob(of),
         backlogJob(of),
       ]

@@ -2,9 +2,9 @@
 
 # shellcheck disable=SC2034,SC2154 # The settings file and test.sh set and use variables
 . ../../../desired/free-port.sh
-peer=http://127.0.0.1:$(free_port 42380)
+# A single member never dials this address.
+peer=http://127.0.0.1:28400
 scheme=http; [ -z "$cert" ] || scheme=https
-url=$scheme://127.0.0.1:$(free_port 42379)
 
 # Sets `answer` and `code`.
 run() { code=0; answer=$("$@" 2>&1) || code=$?; return "$code"; }
@@ -18,7 +18,9 @@ restore() { # file
 }
 # Before 3.5, etcd needs the variable on arm64. The quota is no obstacle here.
 start() { # seconds
-  ETCD_UNSUPPORTED_ARCH=arm64 "$etcd" --name test --data-dir "$work/data" --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" \
+  port=$(free_port)
+  url=$scheme://127.0.0.1:$port peer_listener=http://127.0.0.1:$(free_port "$port")
+  ETCD_UNSUPPORTED_ARCH=arm64 "$etcd" --name test --data-dir "$work/data" --listen-peer-urls "$peer_listener" --initial-advertise-peer-urls "$peer" \
     --initial-cluster "test=$peer" --listen-client-urls "$url" --advertise-client-urls "$url" --quota-backend-bytes=-1 \
     ${cert:+--cert-file="$server_cert" --key-file="$server_key" --client-cert-auth --trusted-ca-file="$client_ca"} >"$work/log" 2>&1 7<&- &
   pid=$! deadline=$(($(date +%s) + $1))
