@@ -26,6 +26,8 @@ export interface MemberState {
   /** Undefined if etcd does not list it, or returns no list. */
   id?: string | undefined
   isLearner?: boolean | undefined
+  /** No reached member serves. A missing `id` cannot tell that: before 3.5, etcd lists its members without a quorum, too. */
+  isClusterDown?: boolean
 }
 
 /** `name` is that of a node, or of a member that only etcd lists. */
@@ -35,7 +37,8 @@ export function stateOfMember(cluster: Cluster, name: NodeName, observed: Observ
     return unlisted === undefined ? { kind: 'absent' } : { kind: 'unreachable', id: unlisted.id }
   }
   const { id, isLearner } = memberOfNode(cluster, name, observed) ?? {}
-  return { kind: kindOf(cluster, name, observed), id, isLearner }
+  const isClusterDown = !reachedHosts(observed).some(([, on]) => isHealthy(on))
+  return { kind: kindOf(cluster, name, observed), id, isLearner, isClusterDown }
 }
 
 function kindOf(cluster: Cluster, name: NodeName, observed: ObservedState): MemberState['kind'] {

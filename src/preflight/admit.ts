@@ -1,7 +1,7 @@
 import type { OperationRecord } from '#engine/operation.ts'
 import type { NodeName } from '#inventory/model.ts'
 import type { MemberState } from '#observe/member-state.ts'
-import { nodeOf, nodesOf, typedOperation, withSuspended, type TypedOperation } from './typed-operation.ts'
+import { nodeOf, operationNodes, typedOperation, withSuspended, type TypedOperation } from './typed-operation.ts'
 
 /** A command that would change the cluster. Those with a record are named as in that record. */
 export type Request =
@@ -66,7 +66,7 @@ export function admit(request: Request, record: OperationRecord | undefined, sta
       // Only the operation itself may start the member that it adds or removes. But it needs a quorum, which may need that member.
       return runIf(
         !['restore', 'unknown', 'unreadable'].includes(operation.name) &&
-          nodesOf(record).every((node) => request.on?.has(node) !== true || isDownWithoutList(stateOf(node))),
+          operationNodes(record).every((node) => request.on?.has(node) !== true || mayBeNeededForQuorum(stateOf(node))),
       )
     case 'keys restore':
       return runIf(operation.name !== 'restore')
@@ -91,8 +91,8 @@ function runIf(isAdmitted: boolean): Admission {
   return isAdmitted ? { does: 'run' } : refuse
 }
 
-function isDownWithoutList({ kind, id }: MemberState): boolean {
-  return kind === 'down' && id === undefined
+function mayBeNeededForQuorum({ kind, isClusterDown }: MemberState): boolean {
+  return kind === 'down' && isClusterDown === true
 }
 
 type MemberRequest = Extract<Request, { node: NodeName }>

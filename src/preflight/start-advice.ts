@@ -5,7 +5,7 @@ import type { Cluster, NodeName } from '#inventory/model.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { admit } from './admit.ts'
 import { checkStartQuorum } from './quorum/start.ts'
-import { nodesOf } from './typed-operation.ts'
+import { operationNodes } from './typed-operation.ts'
 import { statesIn, unfinishedOperation } from './unfinished.ts'
 
 /** Returns the stopped members that can start, and the command for that. `local`: the controller's operation record. */
@@ -24,7 +24,7 @@ export function startAdvice(
     (name) => admit({ command: 'start', on: new Set([name]) }, unfinished, stateOf).does !== 'refuse',
   )
   // The member of an operation may be damaged or removed, so it is the last resort.
-  const names = admitted.filter((name) => !nodesOf(unfinished).includes(name))
+  const names = admitted.filter((name) => !operationNodes(unfinished).includes(name))
   const suffice = names.length > 0 && checkStartQuorum(cluster, observed, new Set(names)).length === 0
   if (!suffice && admitted.length > names.length)
     return { names: admitted, line: suggest`start --on ${admitted.join(',')}` }

@@ -57,6 +57,6 @@ export function withSuspended(record: OperationRecord | undefined): OperationRec
 }
 
 /** The nodes that this operation and the suspended ones add, remove or replace. */
-export function nodesOf(record: OperationRecord | undefined): NodeName[] {
+export function operationNodes(record: OperationRecord | undefined): NodeName[] {
   return withSuspended(record).flatMap((each) => nodeOf(each) ?? [])
 }

@@ -13,7 +13,7 @@ import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { notAMember } from '#preflight/members/membership.ts'
 import { missingUnits } from '#preflight/missing-unit.ts'
 import { checkStartQuorum } from '#preflight/quorum/start.ts'
-import { nodesOf } from '#preflight/typed-operation.ts'
+import { operationNodes } from '#preflight/typed-operation.ts'
 import { unreachable } from '#session/connect.ts'
 import { besideOperation } from '#session/operation/beside.ts'
 import { recordedMovingHosts } from '#session/operation/record.ts'
@@ -32,7 +32,7 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
     const { observed, cluster: withFound } = await observeMembers(listed)
     const whole = { ...listed, cluster: withFound }
     const { unfinished, change } = await besideOperation(whole, { command: 'start', on: whole.on }, observed)
-    const ofOperation = nodesOf(unfinished)
+    const ofOperation = operationNodes(unfinished)
     const session = withoutNewNodes(whole, observed, [...ofOperation, ...(whole.on ?? [])])
     const { cluster, emit, connections } = session
     const names = cluster.nodes.flatMap(({ name, found }) =>

@@ -26,7 +26,7 @@ import { lostQuorumProblems } from '#preflight/lost-host.ts'
 import { EndedMemberWarning, endedMembersOf, endedWarning, returnedNodes } from '#preflight/members/ended.ts'
 import { unstartedProblems } from '#preflight/members/unstarted.ts'
 import { memberRemarks } from '#preflight/remarks.ts'
-import { isRestore, nodesOf } from '#preflight/typed-operation.ts'
+import { isRestore, operationNodes } from '#preflight/typed-operation.ts'
 import { checkAdmitted, hasEndedElsewhere, unfinishedOperation } from '#preflight/unfinished.ts'
 import { checkUnshared } from '#preflight/unshared.ts'
 import { observeEnded } from '#session/forget-ended.ts'
@@ -91,7 +91,7 @@ export async function readStatus(
     unfinished === undefined ? membersWithoutQuorum(context, observed) : undefined,
   ])
   // These operations change the members before their record in `pki/`.
-  const changesMembers = nodesOf(unfinished).length > 0 || isRestore(unfinished)
+  const changesMembers = operationNodes(unfinished).length > 0 || isRestore(unfinished)
   const voters = changesMembers ? undefined : recordedVoters(cluster, pki?.records.formed?.members, observed, known)
   const mayRecover = checkAdmitted({ command: 'recover' }, unfinished, { cluster, observed }).length === 0
   const warnings = [

@@ -9,7 +9,7 @@ import { archivedDataOf } from '#observe/data/archived-data.ts'
 import { lacksData } from '#observe/data/member-data.ts'
 import { hasQuorum, isHealthy, learnersLeft } from '#observe/members.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
-import { mayHaveLeft } from '../quorum/may-have-left.ts'
+import { possiblyRemovedMembers } from '../quorum/possibly-removed.ts'
 import { startAdvice } from '../start-advice.ts'
 import { typedOperation } from '../typed-operation.ts'
 import { unfinishedOperation } from '../unfinished.ts'
@@ -72,7 +72,7 @@ function ifLost(
     return [
       `if the data is really lost: switch off the host of ${name}, and finish the restore with ${name} in --gone; the other members then start over with their newest data`,
     ]
-  const noVote = learnersLeft(observed) + mayHaveLeft(cluster, observed).length
+  const noVote = learnersLeft(observed) + possiblyRemovedMembers(cluster, observed).length
   if (!hasQuorum(cluster, observed) && mayHaveData.length - noVote < quorumOf(cluster.nodes.length - noVote)) {
     const left = mayHaveData.flatMap((node) => (reached(observed, node.name) === undefined ? [] : [node.name]))
     if (left.length > 0) return restoreDataOf(left)

@@ -9,7 +9,7 @@ import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { unmounted } from '../data/missing.ts'
 import { typedOperation } from '../typed-operation.ts'
 import { unfinishedOperation } from '../unfinished.ts'
-import { mayHaveLeft } from './may-have-left.ts'
+import { possiblyRemovedMembers } from './possibly-removed.ts'
 
 /** The advice if these hosts are permanently lost, and too few members are left for a quorum. */
 export function recoverAdvice(lost: readonly NodeName[]): string {
@@ -26,7 +26,7 @@ export function isQuorumLost(cluster: Cluster, observed: ObservedState, known?: 
   if (reachedHosts(observed).some(([, on]) => isHealthy(on))) return false
   const [lost, empty] = [lostHosts(cluster, observed), emptyHosts(cluster, observed)]
   // A node without data may never have joined.
-  const unsure = [...empty, ...mayHaveLeft(cluster, observed)]
+  const unsure = [...empty, ...possiblyRemovedMembers(cluster, observed)]
   const members = known ?? cluster.nodes.map(({ name }) => name).filter((name) => !unsure.includes(name))
   const left = members.filter((name) => !lost.includes(name) && !empty.includes(name))
   const learners = learnersLeft(observed)

@@ -4,7 +4,7 @@ import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { memberHost, memberList, voters } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
-import { nodesOf } from '../typed-operation.ts'
+import { operationNodes } from '../typed-operation.ts'
 import { unfinishedOperation } from '../unfinished.ts'
 
 /** Members that start without a quorum would only wait for the others. */
@@ -44,5 +44,5 @@ export function checkStartQuorum(cluster: Cluster, observed: ObservedState, targ
 
 /** Without a member list, every node counts as a voter. But that of an unfinished change of members may have no vote. */
 function mayLackVote(name: NodeName, observed: ObservedState): boolean {
-  return memberList(observed) === undefined && nodesOf(unfinishedOperation(observed, undefined)).includes(name)
+  return memberList(observed) === undefined && operationNodes(unfinishedOperation(observed, undefined)).includes(name)
 }

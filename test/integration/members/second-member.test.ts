@@ -4,23 +4,26 @@ import { suggestionsOf } from '../../instruments/check-suggestions.ts'
 import { hostOutput, killHost, labReset } from '../../lab/lab.ts'
 import { eventText, expectDone } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
+import { isReleaseRun } from '../support/tier.ts'
 import { nodesOf } from './members.ts'
 
 const timeout = 240_000
 const add = ['member add', 'node2', '--yes']
+// Before 3.5, etcd lists its members without a quorum, too.
+const version = isReleaseRun ? '3.4.23' : '3.6.18'
 let site: Site
 
 beforeEach(async () => {
   await labReset(['node1', 'node2'])
-  site = await newSite({ nodes: ['node1'] })
+  site = await newSite({ nodes: ['node1'], version })
   await expectDone(site.run('up'))
   await hostOutput('node1', 'etcdctl put kept yes')
   site.edit({ nodes: nodesOf('node1', 'node2') })
 }, timeout)
 afterEach(() => site.remove())
 
-async function addUntil(change: string): Promise<void> {
-  const killed = await site.run(add, { killAfter: `"change-end".*${change}` })
+async function runUntil(command: string[], killAfter: string): Promise<void> {
+  const killed = await site.run(command, { killAfter })
   expect(killed.signal, eventText(killed)).toBe('SIGKILL')
 }
 
@@ -42,26 +45,26 @@ async function expectBoth(): Promise<void> {
 }
 
 test('either member can be started during an add, a replacement and a removal', { timeout }, async () => {
-  await addUntil('add node2 to')
+  await runUntil(add, '"change-end".*add node2 to')
   await hostOutput('node1', 'systemctl stop etcd')
   await expectDone(site.run(['start', '--on', 'node1']))
-  await addUntil('make node2 a voter')
+  await runUntil(add, '"change-end".*make node2 a voter')
   await stopAndStartSecond()
   await expectDone(site.run(add))
   const replace = ['member replace', 'node2', '--yes']
-  await site.run(replace, { killAfter: '"change-end".*make node2 a voter' })
+  await runUntil(replace, '"change-end".*make node2 a voter')
   await stopAndStartSecond()
   await expectDone(site.run(replace))
   await expectBoth()
   const remove = ['member remove', 'node2', '--yes']
-  await site.run(remove, { killAfter: '"record-written"' })
+  await runUntil(remove, '"record-written"')
   site.edit({ nodes: nodesOf('node1', 'node2') })
   await stopAndStartSecond()
   await expectDone(site.run(remove))
 })
 
 test('the advice leads to a recovery if the second member loses its data once it votes', { timeout }, async () => {
-  await addUntil('make node2 a voter')
+  await runUntil(add, '"change-end".*make node2 a voter')
   await labReset(['node2'])
   await expectAdvice(/^recover\b/)
   // After a start without quorum, a member no longer says that it has no leader.
@@ -76,7 +79,7 @@ test('the advice leads out if a voter dies while a removed member still has its 
   site.edit({ nodes: nodesOf('node1', 'node2', 'node3') })
   await expectDone(site.run(['member add', 'node2', 'node3', '--yes']))
   await hostOutput('node3', 'systemctl stop etcd')
-  await site.run(['member replace', 'node3', '--yes'], { killAfter: '"change-end".*remove node3 from' })
+  await runUntil(['member replace', 'node3', '--yes'], '"change-end".*remove node3 from')
   await killHost('node1')
   await expectAdvice(/^recover --gone node1\b/)
   await expectDone(site.run(['recover', '--gone', 'node1', '--from', 'node2', '--yes']))

@@ -84,9 +84,10 @@ test('planned work waits, and members change one at a time', () => {
 test('the member of an operation can be started by name if there is no quorum', () => {
   const start = { command: 'start', on: new Set(['node4']) } as const
   const does = (state: MemberState) => admit(start, operations['member replace'], () => state).does
-  expect(does({ kind: 'down' })).toBe('run')
+  expect(does({ kind: 'down', isClusterDown: true })).toBe('run')
+  expect(does({ kind: 'down', id: 'new', isClusterDown: true })).toBe('run')
   expect(does({ kind: 'down', id: 'new' })).toBe('refuse')
-  expect(does({ kind: 'without data' })).toBe('refuse')
+  expect(does({ kind: 'without data', isClusterDown: true })).toBe('refuse')
 })
 
 test('no restore ends another one, unless that has served and lost its quorum', () => {

@@ -7,7 +7,7 @@ import type { KnownMember } from '#observe/data/known-members.ts'
 import { hasWholeMember } from '#observe/data/member-data.ts'
 import { isHealthy, isLeaderless, learnersLeft, memberList, memberOfNode, waitsForPeers } from '#observe/members.ts'
 import { reached, reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
-import { mayHaveLeft } from '#preflight/quorum/may-have-left.ts'
+import { possiblyRemovedMembers } from '#preflight/quorum/possibly-removed.ts'
 import { namesOf } from '../restore/members.ts'
 import { startOver, type Restoration } from '../restore/recorded.ts'
 import { checkSameMembers } from '../restore/situation.ts'
@@ -62,7 +62,7 @@ export function checkQuorumIsLost(
     .filter(
       (name) =>
         listed?.some(({ node, hasNeverStarted }) => node === name && !hasNeverStarted) ??
-        (!mayHaveLeft(cluster, observed).includes(name) &&
+        (!possiblyRemovedMembers(cluster, observed).includes(name) &&
           (memberOfNode(cluster, name, observed) ?? reached(observed, name)?.etcd?.status)?.isLearner !== true),
     )
   const learners = memberList(observed)?.filter(({ isLearner }) => isLearner).length ?? learnersLeft(observed)
