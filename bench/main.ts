@@ -95,7 +95,7 @@ function situationsOf({ only, rttMs, peers }: Options): Situation[] {
   return [...(wanted.length === 0 ? [] : plain), ...only.flatMap((part) => others[part] ?? [])]
 }
 
-/** A round takes minutes. The time through the VPN is that of its link, which does not vary. */
+/** A round takes minutes. For a large file, the time through the VPN is mostly that of its link, which does not vary. */
 function largeCasesOf({ only, links, megabytes, rounds }: Options): LargeCase[] {
   const wanted = largeWorks.filter((work) => only.includes(work))
   if (wanted.length === 0) return []
@@ -104,7 +104,7 @@ function largeCasesOf({ only, links, megabytes, rounds }: Options): LargeCase[] 
       megabytes: size,
       link,
       works: wanted,
-      rounds: link === 'vpn' ? 1 : Math.min(rounds, 3),
+      rounds: link === 'vpn' && size > 100 ? 1 : Math.min(rounds, 3),
     })),
   )
 }
