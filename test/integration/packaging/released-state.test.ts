@@ -168,6 +168,8 @@ test.runIf(await hasReleasedCommits())(
     await expectDone(earlier.run('up', { env, program: old.program }))
     await expectDone(present.run('rotate-certs', { env }))
     await expectDone(earlier.run('rotate-certs', { env, program: old.program }))
+    // The first `up` of this release updates the files that 1.1.0 has written on the host.
+    await expectDone(present.run('up', { env }))
     await expectDone(present.run('rotate-certs', { env }))
     // The hosts have the file that this controller knows, so it needs no passphrase to change nothing.
     for (const command of ['up', 'upgrade', ['adopt', '--convert']]) await expectDone(present.run(command))
