@@ -5,7 +5,7 @@ import type { StatusReading } from '#features/status/reading.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { peerUrl } from '#inventory/network/urls.ts'
 import type { ObservedWire } from '#observe/network/tls-endpoints.ts'
-import type { ObservedEtcd, ObservedHost, ReachedHost } from '#observe/state.ts'
+import type { ObservedEtcd, ObservedFile, ObservedHost, ReachedHost } from '#observe/state.ts'
 import { minimal, resolved } from '../inventory/samples.ts'
 
 const now = new Date('2026-11-21T12:00:00Z')
@@ -110,6 +110,19 @@ export function stopped(of: Cluster, name: string, parts: Partial<ReachedHost['u
 export function unit(parts: Partial<ReachedHost['unit']>): ReachedHost['unit'] {
   const running = { loaded: true, fragment: '', active: 'active', sub: 'running', result: 'success', enabled: true }
   return { ...running, restarts: 0, needsReload: false, ...parts }
+}
+
+/** The directories of a member that has data. */
+export function memberDirectories(): Map<string, ObservedFile> {
+  const directory: ObservedFile = {
+    type: 'directory',
+    mode: 0o700,
+    owner: 'etcd',
+    group: 'etcd',
+    size: 0,
+    modifiedS: 0,
+  }
+  return new Map(['', '/snap', '/wal'].map((below) => [`/var/lib/etcd/member${below}`, directory]))
 }
 
 export const away: ObservedHost = {

@@ -2,11 +2,10 @@ import { expect, test } from 'vitest'
 
 import type { ObservedFile } from '#observe/state.ts'
 import { dataGone } from '#preflight/data/missing.ts'
-import { cluster, etcd, host, stopped } from '../../observe/samples.ts'
+import { cluster, etcd, host, memberDirectories, stopped } from '../../observe/samples.ts'
 
 const of = cluster()
-const directory: ObservedFile = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 0, modifiedS: 0 }
-const files = new Map(['', '/snap', '/wal'].map((below) => [`/var/lib/etcd/member${below}`, directory]))
+const files = memberDirectories()
 
 test.each([
   ['voter', 'etcd-deploy member replace node1'],

@@ -3,13 +3,12 @@ import { describe, expect, test } from 'vitest'
 import { checkQuorumIsLost } from '#features/recovery/recover/checks.ts'
 import { isQuorumLost } from '#preflight/quorum/lost.ts'
 import { errorsOf } from '../../errors-of.ts'
-import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
+import { away, cluster, etcd, host, memberDirectories, memberEntries, stopped } from '../../observe/samples.ts'
 
 const of = cluster()
 const operation = { name: 'member remove', args: { node: 'node2' }, finish: 'x', since: '', controller: '', told: [] }
 const all = memberEntries(of)
-const directory = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 0, modifiedS: 0 } as const
-const files = new Map(['', '/snap', '/wal'].map((below) => [`/var/lib/etcd/member${below}`, directory]))
+const files = memberDirectories()
 
 // Before 3.5, etcd lists its members without a quorum, too.
 describe('node3 is lost while the removal of the stopped node2 is unfinished', () => {

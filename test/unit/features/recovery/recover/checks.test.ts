@@ -11,13 +11,12 @@ import {
 import { checkGoneNames, checkSilent, checkStillConnected } from '#features/recovery/restore/gone.ts'
 import { countMembers, missingMembers, namesOf, oldMembers } from '#features/recovery/restore/members.ts'
 import { isUntouched } from '#features/recovery/restore/recorded.ts'
-import type { ObservedFile, ObservedHost, ObservedState, ReachedHost } from '#observe/state.ts'
+import type { ObservedHost, ObservedState, ReachedHost } from '#observe/state.ts'
 import { checkClusterId } from '#preflight/data/other-cluster.ts'
-import { away, cluster, etcd, host, stopped } from '../../../observe/samples.ts'
+import { away, cluster, etcd, host, memberDirectories, stopped } from '../../../observe/samples.ts'
 
 const of = cluster()
-const directory: ObservedFile = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 0, modifiedS: 0 }
-const files = new Map(['', '/snap', '/wal'].map((below) => [`/var/lib/etcd/member${below}`, directory]))
+const files = memberDirectories()
 const withData = (unit: Partial<ReachedHost['unit']> = {}): ReachedHost => ({ ...stopped(of, 'node1', unit), files })
 const empty = stopped(of, 'node1')
 const ofAnother = { ...withData(), logIds: { clusterId: 'dd', memberId: 'a1' } }
