@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
 
-import type { ObservedFile } from '#observe/state.ts'
 import { dataGone } from '#preflight/data/missing.ts'
 import { cluster, etcd, host, memberDirectories, stopped } from '../../observe/samples.ts'
 
