@@ -2,6 +2,7 @@ import { join } from 'node:path'
 
 import { expect, onTestFinished, test } from 'vitest'
 
+import { isLargeFile } from '#features/past/api.ts'
 import { hostOutput, labHost } from '../../lab/lab.ts'
 import { clientsOf } from '../support/cluster.ts'
 import { expectEqualVoters, expectWritten, makeLarge, writeEverywhere } from '../support/large-database.ts'
@@ -15,15 +16,17 @@ test.for(cases(['3.6.18'], ['3.4.23', '3.5.30', '3.7.5']))(
   'etcd %s: no write is lost if the first or the second member dies during a restore, with authentication and NOSPACE',
   long,
   async (version) => {
-    const site = await clusterOn(three, { version, settings: { 'quota-backend-bytes': '36MiB' } })
+    // Members differ by several MiB of free pages. The smallest must be large when the largest reaches the quota.
+    const site = await clusterOn(three, { version, settings: { 'quota-backend-bytes': '56MiB' } })
     const file = join(site.folder, 'saved.db')
     await hostOutput(
       'node1',
       'etcdctl user add root:secret && etcdctl user grant-role root root && etcdctl auth enable',
     )
-    await makeLarge(site, 50)
+    await makeLarge(site, 80)
     expect(await hostOutput('node1', `${ownEtcdctl} alarm list`)).toContain('NOSPACE')
     await site.run(['snapshot save', file])
+    expect(isLargeFile(file), 'the restore goes through one member').toBe(true)
     await expectDone(site.run(['down', '--yes']))
     site.edit({ settings: { 'quota-backend-bytes': '128MiB' } })
     const writer = writeEverywhere(await clientsOf(site))
