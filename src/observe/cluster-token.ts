@@ -6,6 +6,10 @@ import type { ReachedHost } from './state.ts'
 
 /** The token in a host's settings must be a plain word, as it is copied to `pki/` and to other hosts' settings. */
 export function clusterTokenOn(cluster: Cluster, on: ReachedHost | undefined): string | undefined {
-  const token = envValues(on?.files.get(layoutOf(cluster).env)?.text ?? '')['ETCD_INITIAL_CLUSTER_TOKEN']
+  return clusterTokenIn(on?.files.get(layoutOf(cluster).env)?.text ?? '')
+}
+
+export function clusterTokenIn(settings: string): string | undefined {
+  const token = envValues(settings)['ETCD_INITIAL_CLUSTER_TOKEN']
   return token && plainWord(token)
 }

@@ -6,7 +6,7 @@ import { refuse } from '#engine/refuse.ts'
 import { runScript } from '#engine/run-script.ts'
 import { managedBy } from '#observe/foreign/ownership.ts'
 import { isSamePlace, type RecordedMember } from '#pki/state.ts'
-import { endedMembersOf, endedWarning } from '#preflight/members/ended.ts'
+import { endedMembersOf, endedWarning, isOfPresentCluster } from '#preflight/members/ended.ts'
 import { closeAll } from './connect.ts'
 import type { Session } from './session.ts'
 
@@ -25,6 +25,7 @@ export async function forgetStopped(
   const states = await observeEnded(
     session,
     ended.filter((member) => !silent.some((each) => isSamePlace(each, member))),
+    (settings) => isOfPresentCluster(store, settings),
   )
   const stopped = ended.filter((member) => states.get(member) === 'stopped')
   // If `pki/` cannot be written, later commands warn again, but this one can continue.
@@ -55,7 +56,7 @@ export async function forgetHost(
   const { cluster } = session
   const store = await session.state.openPki()
   const members = (store?.records.ended ?? []).filter(({ peer }) => peer.address === address)
-  const states = await observeEnded(session, members)
+  const states = await observeEnded(session, members, (settings) => isOfPresentCluster(store, settings))
   const running = members.find((member) => states.get(member) === 'runs')
   if (running !== undefined) {
     const { message, next } = endedWarning(cluster, running, 'still runs')
@@ -73,14 +74,19 @@ export async function forgetHost(
 
 type EndedState = 'stopped' | 'runs'
 
-/** Reads the hosts of members of ended clusters. Never prompts the user, and waits only a few seconds per host. */
+/**
+ * Reads the hosts of members of ended clusters. Never prompts the user, and waits only a few seconds per host. A member
+ * counts as stopped if its SSH address leads to another one by now, which `isOtherMember` tells by token or peer URL.
+ */
 export async function observeEnded<Member extends RecordedMember>(
   { cluster, reveal, signal }: Pick<Session, 'cluster' | 'reveal' | 'signal'>,
   members: readonly Member[],
+  isOtherMember: (settings: string) => boolean,
 ): Promise<Map<Member, EndedState>> {
   const asked = members.filter(({ guessed }) => guessed !== true)
   if (asked.length === 0) return new Map()
   const { connectAll } = await import('#host/connect.ts')
+  const { unit, env } = layoutOf(cluster)
   const keyOf = ({ name, peer }: Member): string => `${name} at ${peer.address}`
   const connections = await connectAll(new Map(asked.map((member) => [keyOf(member), member.ssh])), {
     concurrency: cluster.concurrency,
@@ -93,11 +99,12 @@ export async function observeEnded<Member extends RecordedMember>(
       asked.map(async (member): Promise<[Member, EndedState][]> => {
         const connection = connections.get(keyOf(member))
         if (connection?.kind !== 'connected') return []
-        const script = { text: unitScript, args: [`${cluster.service.name}.service`, layoutOf(cluster).unit] }
+        const script = { text: unitScript, args: [`${cluster.service.name}.service`, unit, env] }
         const options = { what: 'see whether the member is stopped', signal, timeoutMs: patienceMs }
         const answer = await runScript(connection.host, script, options).catch(() => undefined)
         signal.throwIfAborted()
-        const state = readState(cluster.name, answer?.stdout ?? '', member)
+        const stdout = answer?.stdout ?? ''
+        const state = isOtherMember(stdout) ? 'stopped' : readState(cluster.name, stdout, member)
         return state === undefined ? [] : [[member, state]]
       }),
     )

@@ -5,6 +5,7 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { byHand, cleanupRisk } from '#preflight/members/pending-cleanup.ts'
 import type { Session } from '#session/session.ts'
+import { isSameSshTarget } from './suspended.ts'
 
 /**
  * Returns the host that `member replace --with` leaves, which may be dead or still running. Its address serves as its
@@ -22,9 +23,10 @@ export function oldHostOf(
   if (own.some((each) => each.address === address)) return undefined
   // An SSH address that is none of the member's leads to the new host by now, but `pki/` may know the old one.
   const { hostKeyAlias: _, ...ssh } = placeAfter(node.ssh, { ...move, from: move.to, to: move.from })
-  const isShared = ssh.host === placeAfter(node.ssh, move).host
+  const present = placeAfter(node.ssh, move)
+  const isShared = ssh.host === present.host
   const { host = isShared ? address : ssh.host, port = ssh.port } =
-    recorded.find(({ peer }) => peer.address === address)?.ssh ?? {}
+    recorded.find((each) => each.peer.address === address && !isSameSshTarget(each.ssh, present))?.ssh ?? {}
   return { ...node, ...move.from, name: address, ssh: { ...ssh, host, port } }
 }
 

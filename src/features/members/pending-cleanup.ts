@@ -1,8 +1,11 @@
 import { suggest } from '#base/suggest.ts'
+import { layoutOf } from '#deployed/layout.ts'
 import type { RemovedMember } from '#desired/state.ts'
 import type { Node, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { nodeConfiguredIn } from '#observe/configured-endpoints.ts'
 import { setAsideAt } from '#observe/data/archived-data.ts'
+import { observeHosts } from '#observe/hosts.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import type { Left } from '#pki/state.ts'
 import { isMoot, byHand, cleanupRisk } from '#preflight/members/pending-cleanup.ts'
@@ -10,6 +13,7 @@ import { withSuspended } from '#preflight/typed-operation.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
 import type { Session } from '#session/session.ts'
 import { memberOperationArgs } from './arguments.ts'
+import { isSameSshTarget } from './suspended.ts'
 
 /** Reads from `pki/` the removed member of this name or address, if its host still needs a cleanup. */
 export async function pendingCleanup({ cluster, state }: LocalCluster, name: NodeName): Promise<Left | undefined> {
@@ -20,18 +24,29 @@ export async function pendingCleanup({ cluster, state }: LocalCluster, name: Nod
 }
 
 /**
- * A host is given up only if the command names its address. Returns false otherwise. Any failure counts, because the
- * address of a dead host may lead to another machine by now.
+ * Gives up a cleanup if the host's SSH address leads to a node of the inventory, or if the host does not answer and the
+ * command names its address. Returns false otherwise. Any failure counts, as another machine may have the address.
  */
 export async function forgetUnreachableHost(session: Session, word: string): Promise<boolean> {
   const left = await pendingCleanup(session, word)
-  const connection = session.connections.get(left?.node.name ?? '')
-  if (left?.node.peer.address !== word || connection?.kind !== 'unreachable') return false
-  // If no login works, the cause is on the controller.
-  if ([...session.connections.values()].every(({ kind }) => kind !== 'connected')) return false
+  if (left === undefined) return false
   // The host of a removal or replacement that is under way is still needed.
   const records = withSuspended(await session.state.record.read())
   if (records.some((record) => memberOperationArgs(record).id === left.memberId)) return false
+  const successor = await nodeAtSshAddress(session, left)
+  if (successor !== undefined) {
+    await removePendingCleanup(session, left.node.name)
+    session.emit({
+      type: 'warning',
+      message: `${word} is no longer recorded, as its SSH address now leads to ${successor.name}`,
+      next: ['if the old host still exists, reinstall it: it has its keys and data'],
+    })
+    return true
+  }
+  const connection = session.connections.get(left.node.name)
+  if (left.node.peer.address !== word || connection?.kind !== 'unreachable') return false
+  // If no login works, the cause is on the controller.
+  if ([...session.connections.values()].every(({ kind }) => kind !== 'connected')) return false
   await removePendingCleanup(session, left.node.name)
   session.emit({
     type: 'warning',
@@ -39,6 +54,16 @@ export async function forgetUnreachableHost(session: Session, word: string): Pro
     next: byHand(clusterOn(session.cluster, left.node), 'in that case, as root there:'),
   })
   return true
+}
+
+async function nodeAtSshAddress(session: Session, { node, memberId }: Left): Promise<Node | undefined> {
+  const { cluster } = session
+  const connection = session.connections.get(node.name)
+  if (connection?.kind !== 'connected') return cluster.nodes.find(({ ssh }) => isSameSshTarget(ssh, node.ssh))
+  const alone = { ...session, cluster: { ...cluster, nodes: [node] }, connections: new Map([[node.name, connection]]) }
+  const on = reached(await observeHosts(alone), node.name)
+  if (on === undefined || on.logIds?.memberId === memberId) return undefined
+  return nodeConfiguredIn(cluster.nodes, on.files.get(layoutOf(cluster).env)?.text ?? '')
 }
 
 export async function addPendingCleanup({ state }: Session, { id, node }: Omit<RemovedMember, 'name'>): Promise<void> {

@@ -1,10 +1,12 @@
 import { suggest } from '#base/suggest.ts'
+import { layoutOf } from '#deployed/layout.ts'
 import { refuse } from '#engine/refuse.ts'
 import { endMembers } from '#features/cluster/api.ts'
 import type { Cluster, NodeName, SshTarget } from '#inventory/model.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { reached } from '#observe/state.ts'
 import { isSamePlace, type EndedMember } from '#pki/state.ts'
+import { isOfPresentCluster } from '#preflight/members/ended.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
 import { forgetHost } from '#session/forget-ended.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
@@ -51,8 +53,10 @@ export async function removeGone(whole: Session, word: string): Promise<boolean>
   if (on === undefined && word === peer.address) return forgetHost(whole, word)
   const also = [`if the host no longer exists: ${suggest`member remove ${peer.address}`}`]
   refuse(session, unreachableProblems(node, observed, { forming: false, also }))
-  await endMembers(session, clusterId)
   const store = await session.state.openPki()
+  if (isOfPresentCluster(store, on?.files.get(layoutOf(cluster).env)?.text ?? ''))
+    return forgetHost(whole, peer.address)
+  await endMembers(session, clusterId)
   await store?.records.forgetEnded((each) => isSamePlace(each, member))
   emit({
     type: 'note',

@@ -116,9 +116,14 @@ export function leavingNodes({ nodes }: Cluster, record: OperationRecord | undef
     .filter((node) => !sharesNameOrHost(nodes, node))
 }
 
-/** Whether a node has its name or its host. Behind forwarded ports, all hosts have the same SSH address. */
+/** Whether a node has its name or its host. */
 export function sharesNameOrHost(nodes: readonly Node[], node: Node): boolean {
-  return nodes.some(({ name, ssh }) => name === node.name || (ssh.host === node.ssh.host && ssh.port === node.ssh.port))
+  return nodes.some(({ name, ssh }) => name === node.name || isSameSshTarget(ssh, node.ssh))
+}
+
+/** Behind forwarded ports, all hosts have the same SSH address. */
+export function isSameSshTarget(one: Node['ssh'], other: Node['ssh']): boolean {
+  return one.host === other.host && one.port === other.port
 }
 
 export function withNodes(session: Session, more: readonly Node[]): Session {

@@ -23,7 +23,13 @@ import type { EndedMember } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { checkRevoked } from '#preflight/certificates/validity.ts'
 import { lostQuorumProblems } from '#preflight/lost-host.ts'
-import { EndedMemberWarning, endedMembersOf, endedWarning, returnedNodes } from '#preflight/members/ended.ts'
+import {
+  EndedMemberWarning,
+  endedMembersOf,
+  endedWarning,
+  isOfPresentCluster,
+  returnedNodes,
+} from '#preflight/members/ended.ts'
 import { unstartedProblems } from '#preflight/members/unstarted.ts'
 import { memberRemarks } from '#preflight/remarks.ts'
 import { isRestore, operationNodes } from '#preflight/typed-operation.ts'
@@ -81,7 +87,9 @@ export async function readStatus(
     readRejectedSources(context, observed, wire),
     readSections(context, pki, observed),
     // In parallel with `ask`, because both may wait for the same unreachable hosts.
-    reveal === undefined ? undefined : observeEnded({ cluster, signal, reveal }, ended),
+    reveal === undefined
+      ? undefined
+      : observeEnded({ cluster, signal, reveal }, ended, (settings) => isOfPresentCluster(pki, settings)),
     notConverted(observed) ??
       observeDrift(
         { provider, stages: playbook.stages, hasPki: pki !== undefined, target: progress?.target },

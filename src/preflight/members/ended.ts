@@ -2,6 +2,7 @@ import { DeployError, type ErrorFacts } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
+import { clusterTokenIn } from '#observe/cluster-token.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { ClusterRecords } from '#pki/cluster-records.ts'
 import { isSamePlace, type EndedMember } from '#pki/state.ts'
@@ -36,6 +37,16 @@ export function endedProblems(cluster: Cluster, store: PkiStore | undefined, obs
 /** Members of ended clusters, except those on hosts of `nodes`. */
 export function endedMembersOf({ nodes }: Pick<Cluster, 'nodes'>, store: PkiStore | undefined): EndedMember[] {
   return (store?.records.ended ?? []).filter((member) => !nodes.some((node) => isSamePlace(node, member)))
+}
+
+/**
+ * Whether this settings file is of the present cluster. Unlike the cluster ID, the token is on a host before its member
+ * starts. A token that an ended cluster had too proves nothing.
+ */
+export function isOfPresentCluster(store: PkiStore | undefined, settings: string): boolean {
+  const token = clusterTokenIn(settings)
+  if (token === undefined || store?.records.formed?.token !== token) return false
+  return store.records.closed.every((ended) => ended.token !== token)
 }
 
 type Activity = 'may still run' | 'still runs' | 'still serves clients'

@@ -36,10 +36,11 @@ export const restoring: Models = {
   },
   'features/recovery/restore/restore-data.sh': restoreData,
   'systemctl start --no-block "$1.service"': (call) => startUnit(call, call.machine, call.args[0] ?? ''),
-  'session/read-unit-state.sh': ({ machine, args: [unit = '', path] }) =>
+  'session/read-unit-state.sh': ({ machine, args: [unit = '', path, env] }) =>
     linesOf([
       ...unitLines(machine, unit.replace('.service', '')),
       /^# Managed by etcd-deploy.*/m.exec(textOf(machine, path))?.[0],
+      ...(textOf(machine, env).match(/^ETCD_INITIAL_(CLUSTER_TOKEN|ADVERTISE_PEER_URLS)=.*/gm) ?? []),
     ]),
 }
 

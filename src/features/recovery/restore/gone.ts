@@ -6,6 +6,7 @@ import type { Cluster, Node } from '#inventory/model.ts'
 import { clientUrls, peerUrl } from '#inventory/network/urls.ts'
 import { nodeEntry } from '#inventory/source/node-entry.ts'
 import { askCluster } from '#observe/ask-cluster.ts'
+import { nodeConfiguredIn } from '#observe/configured-endpoints.ts'
 import { isHealthy, memberList } from '#observe/members.ts'
 import { hasPeerConnection } from '#observe/network/peer-connections.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
@@ -97,7 +98,8 @@ async function checkReallyGone(inventory: Cluster, now: Situation): Promise<Prob
   // A member that an earlier run has given up must not keep the new cluster from being completed.
   const gone = now.settled === undefined ? now.gone : now.missing
   const { cluster, connections, signal } = session
-  const node = cluster.nodes.find(({ name }) => survivorsOf(cluster, observed).includes(name))
+  const survivors = cluster.nodes.filter(({ name }) => survivorsOf(cluster, observed).includes(name))
+  const [node] = survivors
   const others = gone.filter(({ guessed }) => guessed !== true).flatMap((member) => clientUrls(cluster, member))
   const known = now.asked.find((each) => each.through === node?.name && others.every((url) => each.others.has(url)))
   const [states, asked] = await Promise.all([
@@ -105,6 +107,7 @@ async function checkReallyGone(inventory: Cluster, now: Situation): Promise<Prob
     observeEnded(
       session,
       gone.filter((member) => !isAmong(inventory.nodes, member)),
+      (settings) => nodeConfiguredIn(survivors, settings) !== undefined,
     ),
     node && others.length > 0
       ? (known ?? askCluster(cluster, { node, host: hostOf(connections, node.name), others }, signal))

@@ -146,6 +146,12 @@ test('the old host goes by its address, unless the new one is the same', async (
   for (const sshHost of ['10.0.0.3', '10.0.0.9', 'new.example.org'])
     expect(oldWith(sshHost, '10.0.0.9')).toMatchObject({ name: '10.0.0.3', ssh: { host: '10.0.0.3' } })
   expect(oldWith('10.0.0.3', '10.0.0.9', '10.0.0.3')).toBeUndefined()
+
+  // `pki/` knows the SSH address of the old host, unless the new one has taken it over.
+  const named = (name: string) => ({ ...from, ssh: { ...from.ssh, host: name } })
+  const recordedAs = (name: string) => oldHostOf(named('new.example.org'), moves, { hosts: new Map() }, [named(name)])
+  expect(recordedAs('old.example.org')?.ssh.host).toBe('old.example.org')
+  expect(recordedAs('new.example.org')?.ssh.host).toBe('10.0.0.3')
 })
 
 const recordFile = (): string => join(folder, '.etcd-deploy', 'prod.operation.json')

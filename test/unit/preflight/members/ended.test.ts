@@ -11,7 +11,7 @@ import type { ObservedHost } from '#observe/state.ts'
 import { createPki, openPki } from '#pki/open.ts'
 import { sansOf } from '#pki/sans.ts'
 import type { PkiStore } from '#pki/store.ts'
-import { endedProblems, checkEndedMembers } from '#preflight/members/ended.ts'
+import { endedProblems, checkEndedMembers, isOfPresentCluster } from '#preflight/members/ended.ts'
 import { forgetHost, readState } from '#session/forget-ended.ts'
 import { errorsOf } from '../../errors-of.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
@@ -81,6 +81,20 @@ test.each([
   ['', undefined],
 ])('the unit of an old member: %j', (stdout, state) => {
   expect(readState('prod', stdout)).toBe(state)
+})
+
+test.each([
+  ['new', 'new', true],
+  ['new', 'old', false],
+  ['new', 'unknown', false],
+  ['new', undefined, false],
+  ['old', 'old', false],
+  [undefined, undefined, false],
+])('after the token old and then %s, a host with %s is of the present cluster: %s', async (token, onHost, expected) => {
+  await store.records.rememberFormed({ clusterId: 'cc', token: 'old', formedAt: notBefore })
+  await store.records.close(notBefore, of.nodes)
+  if (token !== undefined) await store.records.rememberFormed({ clusterId: 'dd', token, formedAt: notBefore })
+  expect(isOfPresentCluster(store, onHost === undefined ? '' : `ETCD_INITIAL_CLUSTER_TOKEN=${onHost}\n`)).toBe(expected)
 })
 
 /** The parts of a session that commands need here. A member with a guessed address is never contacted. */
