@@ -76,12 +76,12 @@ type EndedState = 'stopped' | 'runs'
 
 /**
  * Reads the hosts of members of ended clusters. Never prompts the user, and waits only a few seconds per host. A member
- * counts as stopped if its SSH address leads to another one by now, which `isOtherMember` tells by token or peer URL.
+ * has no state if its SSH address leads to another one by now, which `isOtherMember` tells by token or peer URL.
  */
 export async function observeEnded<Member extends RecordedMember>(
   { cluster, reveal, signal }: Pick<Session, 'cluster' | 'reveal' | 'signal'>,
   members: readonly Member[],
-  isOtherMember: (settings: string) => boolean,
+  isOtherMember: (settings: string) => boolean = () => false,
 ): Promise<Map<Member, EndedState>> {
   const asked = members.filter(({ guessed }) => guessed !== true)
   if (asked.length === 0) return new Map()
@@ -104,7 +104,7 @@ export async function observeEnded<Member extends RecordedMember>(
         const answer = await runScript(connection.host, script, options).catch(() => undefined)
         signal.throwIfAborted()
         const stdout = answer?.stdout ?? ''
-        const state = isOtherMember(stdout) ? 'stopped' : readState(cluster.name, stdout, member)
+        const state = isOtherMember(stdout) ? undefined : readState(cluster.name, stdout, member)
         return state === undefined ? [] : [[member, state]]
       }),
     )

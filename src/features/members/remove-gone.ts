@@ -1,3 +1,4 @@
+import { refusedError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { refuse } from '#engine/refuse.ts'
@@ -54,8 +55,16 @@ export async function removeGone(whole: Session, word: string): Promise<boolean>
   const also = [`if the host no longer exists: ${suggest`member remove ${peer.address}`}`]
   refuse(session, unreachableProblems(node, observed, { forming: false, also }))
   const store = await session.state.openPki()
-  if (isOfPresentCluster(store, on?.files.get(layoutOf(cluster).env)?.text ?? ''))
-    return forgetHost(whole, peer.address)
+  if (isOfPresentCluster(store, on?.files.get(layoutOf(cluster).env)?.text ?? '')) {
+    const facts = {
+      host: node.name,
+      message: `the old member cannot be stopped, as its SSH address ${member.ssh.host} now leads to a present member`,
+      next: ['if the old host still exists, switch it off or reinstall it'],
+    }
+    if (word !== peer.address) throw refusedError({ ...facts, next: [...facts.next, ...also] })
+    emit({ type: 'warning', ...facts })
+    return forgetHost(whole, word)
+  }
   await endMembers(session, clusterId)
   await store?.records.forgetEnded((each) => isSamePlace(each, member))
   emit({

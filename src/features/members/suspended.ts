@@ -121,9 +121,10 @@ export function sharesNameOrHost(nodes: readonly Node[], node: Node): boolean {
   return nodes.some(({ name, ssh }) => name === node.name || isSameSshTarget(ssh, node.ssh))
 }
 
-/** Behind forwarded ports, all hosts have the same SSH address. */
+/** Behind forwarded ports or jump hosts, all hosts may have the same SSH address. */
 export function isSameSshTarget(one: Node['ssh'], other: Node['ssh']): boolean {
-  return one.host === other.host && one.port === other.port
+  const route = (ssh: Node['ssh']) => [...ssh.jump, ssh].map(({ host, port }) => ({ host, port }))
+  return isDeepStrictEqual(route(one), route(other))
 }
 
 export function withNodes(session: Session, more: readonly Node[]): Session {

@@ -27,15 +27,20 @@ test('a new member that answers at the SSH address of a gone host does not count
   // The new member runs, but its host has no record of the cluster's ID yet.
   const add = ['member add', ...lost, '--yes', '--accept-new-host-keys']
   expect((await site.run(add, { killAfter: '"change-end".*start the member' })).signal).toBe('SIGKILL')
-  expect.soft(await warnings()).not.toMatch(/is back|is gone/)
+  expect(await warnings()).toMatch(/node2 \S+ is gone, but may come back/)
   const pid = await memberPid()
-  await expectEnd(site, ['member remove', labHost('node2').address], 0, /no longer recorded/)
+  await expectEnd(
+    site,
+    ['member remove', labHost('node2').address],
+    0,
+    /leads to a present member[^]*no longer recorded/,
+  )
   expect([await memberPid(), await ended()]).toEqual([pid, ['node3']])
 
   await expectDone(site.run(add))
-  expect(await warnings()).not.toMatch(/is back|is gone/)
   await expectDone(site.run('up'))
-  expect(await ended()).toEqual([])
+  // Nothing has shown that the old host has lost its data.
+  expect(await warnings()).toMatch(/node3 \S+ is gone, but may come back/)
   expect(await statusOf(site)).toMatchObject({ exitCode: 0, quorum: { healthy: 3 } })
 })
 
@@ -58,7 +63,8 @@ test('a survivor that answers at the SSH address of a dead host does not block r
 
   site.edit({ nodes: { node1 } })
   await expectDone(site.run(['recover', '--gone', 'node2', '--yes']))
-  await expectDone(site.run('up'))
+  await expectEnd(site, ['member remove', 'node2'], 3, /leads to a present member[^]*if the host no longer exists/)
+  await expectDone(site.run(['member remove', node2.address]))
   expect((await storeOf(site)).records.ended).toEqual([])
 })
 

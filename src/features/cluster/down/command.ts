@@ -20,7 +20,7 @@ import type { PkiStore } from '#pki/store.ts'
 import { refuseUnwritable } from '#pki/writable.ts'
 import { checkDeletedData } from '#preflight/data/deleted.ts'
 import { checkHostIsOurs } from '#preflight/data/foreign.ts'
-import { endedCluster, endedWarning, isOfPresentCluster } from '#preflight/members/ended.ts'
+import { endedCluster, endedWarning } from '#preflight/members/ended.ts'
 import {
   fateAlone,
   memberText,
@@ -173,7 +173,7 @@ export async function closeCluster(
       : (store.records.formed.members ?? membersByCertificate(cluster, store))
   const members = recorded.filter((member) => mayStillBeMember(cluster, member, before))
   const unseen = [...members, ...store.records.ended].filter((member) => !isObservedStopped(cluster, observed, member))
-  const states = await observeEnded(session, unseen, (settings) => !endsPresent && isOfPresentCluster(store, settings))
+  const states = await observeEnded(session, unseen)
   const running = unseen.filter((member) => states.get(member) !== 'stopped')
   const isRunning = (member: (typeof running)[number]): boolean => running.some((each) => isSamePlace(each, member))
   if (endsPresent) await store.records.close(new Date(), members.filter(isRunning))
