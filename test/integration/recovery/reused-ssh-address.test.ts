@@ -68,10 +68,11 @@ test('a survivor that answers at the SSH address of a dead host does not block r
   expect((await storeOf(site)).records.ended).toEqual([])
 })
 
+// Unlike a host that `recover` has left out, a removed member can serve no cluster. So its name is not refused.
 test.for([
-  ['the same SSH address', labHost('node3').address],
-  ['a second address', otherAddress('node3')],
-] as const)('the cleanup of a removed host is given up if a new member has it, with %s', long, async ([, host]) => {
+  ['the same SSH address', labHost('node3').address, labHost('node3').address],
+  ['a second address', otherAddress('node3'), 'node3'],
+] as const)('a cleanup is given up if a new member has the host, with %s', long, async ([, host, word]) => {
   const site = await clusterOn(three)
   await loseHosts(['node3'])
   await expectDone(site.run(['member remove', 'node3', '--yes']))
@@ -82,7 +83,7 @@ test.for([
   await expectDone(site.run(['member add', 'fresh', '--yes', '--accept-new-host-keys']))
   const pid = await hostOutput('node3', 'pgrep -x etcd')
 
-  await expectEnd(site, ['member remove', labHost('node3').address], 0, /SSH address now leads to fresh/)
+  await expectEnd(site, ['member remove', word], 0, /SSH address now leads to fresh/)
   expect((await storeOf(site)).records.left).toEqual([])
   expect(await hostOutput('node3', 'pgrep -x etcd')).toBe(pid)
   expect(await statusOf(site)).toMatchObject({ exitCode: 0, operation: null, quorum: { healthy: 3 } })
