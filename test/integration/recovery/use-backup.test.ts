@@ -32,7 +32,7 @@ test('with --use-backup, the data that a restore replaces stays on a host', long
   expect(await keysOn('node1')).toEqual(['first'])
   const files = readdirSync(site.folder, { recursive: true, encoding: 'utf8' })
   expect(files.filter((name) => name.endsWith('.db'))).toEqual(['saved.db'])
-  const [, undo = ''] = /to undo the restore: .* --replace (\S+)/.exec(notesOf(backedUp)) ?? []
+  const [, undo = ''] = /may lack .*; to undo the restore: .* --replace (\S+)/.exec(notesOf(backedUp)) ?? []
   await expectDone(site.run([...replace, undo, '--no-snapshot']))
   expect(await keysOn('node1')).toEqual(['first', 'third'])
 })

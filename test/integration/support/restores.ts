@@ -63,17 +63,31 @@ export async function restoreWithOutage(
   words: string[],
   holdS: number,
 ): Promise<{ run: Run; outageS: number }> {
+  let begunMs = 0
+  const run = await runHeld(site, words, '"wave".*restore the snapshot', async () => {
+    begunMs = Date.now()
+    await sleep(1000 * holdS)
+  })
+  return { run, outageS: Math.round((Date.now() - begunMs) / 1000) }
+}
+
+/** Holds the command after the event that matches `after`, until `meanwhile` has ended. The command must succeed. */
+export async function runHeld(
+  site: Site,
+  words: string[],
+  after: string,
+  meanwhile: () => Promise<unknown>,
+): Promise<Run> {
   let child: ChildProcess | undefined
-  const stop = { killAfter: '"wave".*restore the snapshot', signal: 'SIGSTOP' } as const
+  const stop = { killAfter: after, signal: 'SIGSTOP' } as const
   const running = site.run(words, { ...stop, onStart: (started) => void (child = started), timeoutMs: 300_000 })
   const hasEnded = (): boolean => child?.exitCode !== null
   await expect.poll(() => hasEnded() || isStopped(child?.pid), { timeout: 150_000 }).toBe(true)
-  const [begunMs, wasHeld] = [Date.now(), !hasEnded()]
-  await sleep(1000 * holdS)
-  child?.kill('SIGCONT')
+  const wasHeld = !hasEnded()
+  await meanwhile().finally(() => child?.kill('SIGCONT'))
   await expectDone(running)
   expect(wasHeld).toBe(true)
-  return { run: await running, outageS: Math.round((Date.now() - begunMs) / 1000) }
+  return running
 }
 
 /** Writes 120 keys, one of them with a lease, after a deletion and a compaction. */

@@ -1,4 +1,5 @@
 import { existsSync, rmSync } from 'node:fs'
+import { basename, join } from 'node:path'
 
 import { DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
@@ -12,6 +13,20 @@ export interface Copy {
   of: HostFile
   /** The path on the controller. */
   to: string
+  /** A snapshot on the controller, which the members gave before they stopped. It may make the copy unnecessary. */
+  snapshot?: string
+  /** The databases of the other members, one of which may be newer than `of` when all have stopped. */
+  others?: HostFile[]
+}
+
+/** With shared state, the record may come from another controller, whose paths and files do not exist here. */
+export function onThisController({ state }: Pick<Session, 'state'>, { snapshot, ...copy }: Copy): Copy {
+  const here = (path: string): string => join(state.snapshotFolder(), basename(path))
+  return {
+    ...copy,
+    to: here(copy.to),
+    ...(snapshot !== undefined && existsSync(here(snapshot)) && { snapshot: here(snapshot) }),
+  }
 }
 
 /**

@@ -17,6 +17,7 @@ import { abortLine } from '#preflight/unfinished.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import { forgetStopped, reportGone } from '#session/forget-ended.ts'
 import type { LockDecision } from '../locks/announce.ts'
+import { onThisController } from '../on-hosts/keep-copy.ts'
 import { recoverName } from '../operation-names.ts'
 import { goneOption, recordOf, type Choice, type Planning, type TakeData } from '../plan.ts'
 import { checkRestore } from '../restore/checks.ts'
@@ -252,7 +253,7 @@ async function reportRecovery(now: Situation, recorded: Restoration, observed: O
       'give all clients the new endpoints, and restart those that watch (kube-apiserver, controllers, schedulers)',
     ],
   })
-  const { saved, ofGone } = await finishOnController(now, recorded)
+  const { saved, ofGone } = await finishOnController(now, recorded.copy && onThisController(session, recorded.copy))
   if (saved !== undefined) emit({ type: 'note', message: `snapshot saved: ${saved}` })
   reportGone(session, ofGone)
 }

@@ -7,7 +7,7 @@ import type { ObservedState } from '#observe/state.ts'
 import { forgetStopped } from '#session/forget-ended.ts'
 import { reportEndpoints } from '#session/print-cluster.ts'
 import type { Session } from '#session/session.ts'
-import { keepCopy } from '../on-hosts/keep-copy.ts'
+import { keepCopy, type Copy } from '../on-hosts/keep-copy.ts'
 import type { Restoration } from './recorded.ts'
 import type { Situation } from './situation.ts'
 
@@ -44,7 +44,7 @@ export function reportNewCluster({ cluster, emit }: Session, { gone, rescued, ha
  */
 export async function finishOnController(
   { session, missing }: Pick<Situation, 'session' | 'missing'>,
-  { copy }: Restoration,
+  copy: Copy | undefined,
   by: RestoredBy = { request: 'other' },
 ): Promise<{ saved: string | undefined; ofGone: Problem[] }> {
   await backUpAfterRestore(session, by)

@@ -6,30 +6,33 @@ import { suggest } from '#base/suggest.ts'
 import { asWarnings } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import { servedRevision, snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
+import type { Cluster } from '#inventory/model.ts'
 import { highestRevision } from '#observe/data/highest-revision.ts'
+import { unlessFailing } from '#observe/data/read-pages.ts'
 import { warnOfV2Keys, v2KeysOf, v2Sentence } from '#observe/data/v2-keys.ts'
 import { isLeader } from '#observe/members.ts'
 import { sidesOf } from '#observe/sides.ts'
-import { reachedHosts } from '#observe/state.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { checkDeletedData } from '#preflight/data/deleted.ts'
 import { authProblems } from '#preflight/etcd-auth.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import { backUpOnHosts, namingUseBackup, snapshotName, type SnapshotFlags } from '#session/operation/snapshot-before.ts'
 import type { Session } from '#session/session.ts'
 import { takeSnapshot } from '#snapshots/take.ts'
-import { findFile } from '../on-hosts/host-file.ts'
 import type { Copy } from '../on-hosts/keep-copy.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
-import { databaseOf } from '../restore/copy-database.ts'
 import { keyChanges, LiveSum } from '../restore/live-sum.ts'
 import { namesOf } from '../restore/members.ts'
 import type { Situation } from '../restore/situation.ts'
+import { databasesOn } from '../users/read.ts'
 import { lossText, type Loss } from './loss.ts'
 import type { Source } from './source.ts'
+import { partialUndoText, reportUndo } from './undo.ts'
 
 /**
  * Prints what the restore will lose, and asks. A snapshot of the present data shows the keys that change, and can undo
- * the restore. Returns the copy that takes its place if the restore of a backup must not wait for a large download.
+ * the restore. Returns the copy that takes its place if clients write until the members stop, or if the restore of a
+ * backup must not wait for a large download.
  */
 export async function confirmReplacing(
   now: Situation,
@@ -41,10 +44,14 @@ export async function confirmReplacing(
   const { cluster, ask, emit } = session
   const revision = highestRevision(observed)
   const saves = options.snapshot !== false && revision > 0
-  if (options.snapshot !== false && !saves && now.survivors.length > 0) warnOfNoSnapshot(now)
+  // An interrupted run may have stopped the members.
+  const resumed = options.snapshot !== false && !saves ? now.earlier?.copy : undefined
+  if (options.snapshot !== false && !saves && resumed === undefined && now.survivors.length > 0) warnOfNoSnapshot(now)
   // Data that was deleted under a running member cannot be renamed, so only a snapshot keeps it.
   const deleted = checkDeletedData(cluster, observed)
-  const later = saves && deleted.length === 0 && source.kind === 'backup' ? await laterCopy(now, source) : undefined
+  const members = saves && deleted.length === 0 ? newestFirst(observed) : []
+  const copy = await finalCopy(session, members)
+  const later = skipsDownload(cluster, source, members[0]) ? copy : undefined
   // A new backup could push out the one that the data comes from, or take its place in a repeated `--latest`.
   const before = { of: session, ...(source.kind !== 'file' && { hasNoBackups: true as const }) }
   const backsUp = saves && options.useBackup === true && later === undefined
@@ -86,11 +93,14 @@ export async function confirmReplacing(
     if (saved !== undefined) rmSync(saved)
     throw error
   }
-  if (saved !== undefined) reportUndo(session, saved)
+  if (saved !== undefined && copy !== undefined) {
+    emit({ type: 'note', message: `the data until now is saved in ${saved}` })
+    return { ...copy, snapshot: saved }
+  }
+  if (saved !== undefined) reportUndo(session, saved, { isComplete: false })
   const backup = backsUp ? await backUpOnHosts(before, observed) : undefined
-  if (backup !== undefined)
-    emit({ type: 'note', message: `to undo the restore: ${suggest`snapshot restore --replace ${backup}`}` })
-  return later
+  if (backup !== undefined) emit({ type: 'note', message: `the backup is saved, but ${partialUndoText(backup)}` })
+  return later ?? resumed
 }
 
 function warnOfNoSnapshot({ session: { cluster, emit }, observed }: Situation): void {
@@ -98,24 +108,29 @@ function warnOfNoSnapshot({ session: { cluster, emit }, observed }: Situation): 
   emit({ type: 'warning', code: 'no-snapshot', message: `no snapshot of the present data is saved: ${message}`, next })
 }
 
-export function reportUndo({ emit }: Session, saved: string): void {
-  emit({
-    type: 'note',
-    message: `snapshot saved: ${saved}; to undo the restore: ${suggest`snapshot restore --replace ${saved}`}`,
-  })
+interface Member {
+  host: string
+  dbSizeBytes: number
 }
 
-/** The renamed database of the leader has the present data, with the writes until the end of the cluster. */
-async function laterCopy({ session, observed }: Situation, { snapshot }: Source): Promise<Copy | undefined> {
-  const { cluster } = session
-  const [newest] = reachedHosts(observed)
+/** The members that answer. The leader counts as the newest, because it is stopped last. */
+function newestFirst(observed: ObservedState): Member[] {
+  return reachedHosts(observed)
     .flatMap(([host, on]) => (on.etcd?.status === undefined ? [] : [{ host, leads: isLeader(on), ...on.etcd.status }]))
     .toSorted((a, b) => Number(b.leads) - Number(a.leads) || Number(b.revision - a.revision))
-  if (newest === undefined) return undefined
-  const { host, dbSizeBytes } = newest
-  if (!('onHost' in snapshot) && !staysOnHosts(cluster, { sizeBytes: dbSizeBytes })) return undefined
-  const of = await findFile(session, { host, path: databaseOf(cluster, host) })
-  return of && { of, to: newPath(session) }
+}
+
+function skipsDownload(cluster: Cluster, { kind, snapshot }: Source, newest: Member | undefined): boolean {
+  if (kind !== 'backup' || newest === undefined) return false
+  return 'onHost' in snapshot || staysOnHosts(cluster, { sizeBytes: newest.dbSizeBytes })
+}
+
+/** The renamed databases will have the present data, with the writes until the end of the cluster. */
+async function finalCopy(session: Session, members: readonly Member[]): Promise<Copy | undefined> {
+  const hosts = members.map(({ host }) => host)
+  // A host that fails here must not keep the cluster from being restored.
+  const [of, ...others] = (await unlessFailing(session, databasesOn(session, hosts))) ?? []
+  return of && { of, others, to: newPath(session) }
 }
 
 function newPath({ cluster, state }: Session): string {

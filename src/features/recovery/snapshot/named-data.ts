@@ -25,17 +25,18 @@ import { warnOfNewerSnapshot } from '../restore/newer-snapshots.ts'
 import { warnOfReplaced } from '../restore/old-cluster.ts'
 import { updateOlderPki } from '../restore/older-pki.ts'
 import { restorationOf, type Restoration } from '../restore/recorded.ts'
-import { finishOnController, isRaised, reportNewCluster, warnOfCount } from '../restore/report.ts'
+import { isRaised, reportNewCluster, warnOfCount } from '../restore/report.ts'
 import { raiseFor, revisionsText } from '../restore/revision.ts'
 import type { Situation } from '../restore/situation.ts'
 import { checkSnapshotFits, isRead } from '../restore/snapshot-fits.ts'
 import { testFile } from '../restore/test-file.ts'
 import { announceUsers } from '../users/announce.ts'
 import { chooseData, requestOf } from './choose-data.ts'
-import { confirmReplacing, reportUndo } from './confirm-replacing.ts'
+import { confirmReplacing } from './confirm-replacing.ts'
 import { checkHosts, checkIsLost, checkSameSnapshot } from './restore-checks.ts'
 import type { RestoreOptions } from './restore.ts'
 import type { Given, Source } from './source.ts'
+import { finishWithUndo } from './undo.ts'
 
 interface Restore extends Planning {
   options: RestoreOptions
@@ -215,7 +216,5 @@ async function report(
       type: 'warning',
       message: `etcd ${cluster.version} cannot raise the revision, so clients that keep watching miss changes without an error`,
     })
-  const { saved, ofGone } = await finishOnController(now, recorded, source)
-  if (saved !== undefined) reportUndo(session, saved)
-  refuse(session, asWarnings(ofGone))
+  refuse(session, asWarnings(await finishWithUndo(now, recorded, source)))
 }

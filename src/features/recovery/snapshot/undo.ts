@@ -1,0 +1,86 @@
+import { suggest } from '#base/suggest.ts'
+import type { Problem } from '#engine/problem.ts'
+import { storedRevision } from '#etcd/snapshot/locks.ts'
+import type { RestoredBy } from '#features/backups/api.ts'
+import { unlessFailing } from '#observe/data/read-pages.ts'
+import type { Session } from '#session/session.ts'
+import { findFile, type HostFile } from '../on-hosts/host-file.ts'
+import { onThisController, type Copy } from '../on-hosts/keep-copy.ts'
+import type { Restoration } from '../restore/recorded.ts'
+import { finishOnController } from '../restore/report.ts'
+import type { Situation } from '../restore/situation.ts'
+import { readPages } from '../users/read.ts'
+
+/**
+ * Ends a restore with the command that undoes it. The old cluster has served between its snapshot and its stop, for
+ * example while the question was open. If it took writes, the undo needs a renamed database instead of the snapshot.
+ * Returns the problems of the gone hosts.
+ */
+export async function finishWithUndo(now: Situation, recorded: Restoration, by: RestoredBy): Promise<Problem[]> {
+  const { session } = now
+  const copy = recorded.copy && onThisController(session, recorded.copy)
+  const { download, isNewest } = copy === undefined ? nothingToUndo : chooseUndo(copy, await revisionsOf(session, copy))
+  const { saved, ofGone } = await finishOnController(now, download, by)
+  const file = saved ?? copy?.snapshot
+  if (file !== undefined) reportUndo(session, file, { isComplete: isNewest && saved === download?.to })
+  return ofGone
+}
+
+export function reportUndo({ emit }: Session, file: string, { isComplete }: { isComplete: boolean }): void {
+  const undo = isComplete ? undoText(file) : partialUndoText(file)
+  emit({ type: 'note', message: `snapshot saved: ${file}; ${undo}` })
+}
+
+/** For a snapshot or a backup from before the members stopped. */
+export function partialUndoText(source: string): string {
+  return `it may lack the last writes of the old cluster; ${undoText(source)}`
+}
+
+function undoText(source: string): string {
+  return `to undo the restore: ${suggest`snapshot restore --replace ${source}`}`
+}
+
+/** Undefined stands for a revision that could not be read. */
+interface Revisions {
+  snapshot: number | undefined
+  databases: { file: HostFile; revision: number | undefined }[]
+}
+
+interface Undo {
+  /** Undefined if the snapshot is the best data. */
+  download: Copy | undefined
+  /** No old member has later writes than this data. */
+  isNewest: boolean
+}
+
+const nothingToUndo: Undo = { download: undefined, isNewest: false }
+
+export function chooseUndo(copy: Copy, { snapshot = 0, databases }: Revisions): Undo {
+  const [newest] = databases.toSorted((a, b) => (b.revision ?? 0) - (a.revision ?? 0))
+  const { file = copy.of, revision = 0 } = newest ?? {}
+  return {
+    download: copy.snapshot === undefined || revision > snapshot ? { ...copy, of: file } : undefined,
+    isNewest: revision >= snapshot && databases.every((each) => each.revision !== undefined),
+  }
+}
+
+async function revisionsOf(session: Session, { of, others = [], snapshot }: Copy): Promise<Revisions> {
+  const known = (reading: Promise<number | undefined>): Promise<number | undefined> =>
+    unlessFailing(session, reading).catch((error: unknown) => {
+      // The advice after an interruption is to repeat the command, which would restore again.
+      if (!session.signal.aborted) throw error
+      return undefined
+    })
+  const databases = [of, ...others].map(async (file) => ({ file, revision: await known(revisionOn(session, file)) }))
+  return {
+    databases: await Promise.all(databases),
+    snapshot: snapshot === undefined ? undefined : await known(readPages(session, { file: snapshot }, storedRevision)),
+  }
+}
+
+async function revisionOn(session: Session, database: HostFile): Promise<number | undefined> {
+  if (session.connections.get(database.host)?.kind !== 'connected') return undefined
+  const found = await findFile(session, database)
+  // A defragmentation frees the inode, which the database of the new cluster may get.
+  return found === undefined || found.path === database.path ? undefined : readPages(session, found, storedRevision)
+}
