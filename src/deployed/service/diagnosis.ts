@@ -186,7 +186,9 @@ const table: Entry[] = [
       /member count is unequal|cluster ID mismatch|member .* has already been bootstrapped|unmatched member while checking PeerURLs/i,
     code: 'cluster-mismatch',
     reason: "the data is another cluster's, or the cluster has other URLs for this member",
-    next: 'compare `etcdctl member list` with the inventory; move data of another cluster away first',
+    // Both sides log the mismatch, so without a quorum this member may be the one with the original data.
+    next: ({ canBeReplaced }) =>
+      `compare \`etcdctl member list\` with the inventory; ${canBeReplaced ? 'move data of another cluster away first' : 'keep its data, as the others have no quorum and may be the ones that differ'}`,
   },
   {
     pattern: /certificate has expired or is not yet valid|x509: certificate has expired/i,

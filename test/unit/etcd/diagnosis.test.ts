@@ -101,6 +101,15 @@ describe('the next step for a member whose data is not usable', () => {
 })
 
 test.each([
+  [true, /move data/, /keep/],
+  [false, /keep its data/, /move/],
+])('a cluster ID mismatch blames the data only if the others have quorum: %s', (canBeReplaced, right, wrong) => {
+  const next = diagnose('request cluster ID mismatch', { name: 'node1', canBeReplaced })?.next
+  expect(next).toMatch(right)
+  expect(next).not.toMatch(wrong)
+})
+
+test.each([
   ['Result=oom-kill', /no free memory/],
   ['etcd.service: Main process exited, code=exited, status=226/NAMESPACE', /directory in its unit/],
   ['etcd.service: Failed to locate executable /opt/etcd/bin/etcd: No such file or directory', /not installed/],
