@@ -248,9 +248,9 @@ async function reportRecovery(now: Situation, recorded: Restoration, observed: O
   })
   emit({
     type: 'warning',
-    message: `the last writes that ${namesOf(recorded.gone).join(', ') || 'the lost members'} acknowledged may be missing${isRaised(revision, observed) ? '' : `, and watchers do not notice it, as etcd ${cluster.version} cannot raise the revision`}`,
+    message: `the last writes that ${namesOf(recorded.gone).join(', ') || 'the old cluster'} acknowledged may be missing${isRaised(revision, observed) ? '' : `, and watchers do not notice it, as etcd ${cluster.version} cannot raise the revision`}`,
     next: [
-      'give all clients the new endpoints, and restart those that watch (kube-apiserver, controllers, schedulers)',
+      'if the endpoints have changed, give them to all clients; restart the clients that watch (kube-apiserver, controllers, schedulers)',
     ],
   })
   const { saved, ofGone } = await finishOnController(now, recorded.copy && onThisController(session, recorded.copy))
