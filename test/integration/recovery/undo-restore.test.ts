@@ -38,7 +38,9 @@ test('the undo of a restore brings back the writes that came while its question 
   })
   expect(await keysOn('node1')).toEqual(['first'])
   expect(notesOf(restored)).not.toContain('may lack')
-  const before = savedFiles()
+  const before = savedFiles().toSorted()
+  // The download has not replaced the snapshot, and has the later name.
+  expect(before.map((name) => undoOf(restored).at(-1)?.endsWith(name))).toEqual([false, true])
   const undone = await expectEnd(site.run(undoOf(restored)), 0, /to undo/)
   expect(await keysOn('node3')).toEqual(['first', 'meanwhile'])
 

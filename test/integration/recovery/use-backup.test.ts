@@ -20,6 +20,7 @@ test('with --use-backup, the data that a restore replaces stays on a host', long
   await put('node1', 'second')
   const plain = await expectEnd(site.run([...replace, file, '--use-backup']), 0, /snapshot saved on node1/)
   const [, kept] = /snapshot saved on node1: (\S+);/.exec(notesOf(plain)) ?? []
+  expect(notesOf(plain)).toMatch(/may lack .*; to undo the restore: .* --replace FILE/)
   expect(await hostOutput('node1', `/opt/etcd/bin/etcdutl snapshot status ${kept} -w json`)).toContain('"revision":3,')
   expect(await hostOutput('node1', 'find /var/backups/etcd-snapshots -printf "%m "')).toBe('700 600 ')
   expect(await keysOn('node1')).toEqual(['first'])

@@ -27,7 +27,7 @@ import type { Situation } from '../restore/situation.ts'
 import { databasesOn } from '../users/read.ts'
 import { lossText, type Loss } from './loss.ts'
 import type { Source } from './source.ts'
-import { partialUndoText, reportUndo } from './undo.ts'
+import { reportUndo, undoOnHostsText } from './undo.ts'
 
 /**
  * Prints what the restore will lose, and asks. A snapshot of the present data shows the keys that change, and can undo
@@ -95,11 +95,11 @@ export async function confirmReplacing(
   }
   if (saved !== undefined && copy !== undefined) {
     emit({ type: 'note', message: `the data until now is saved in ${saved}` })
-    return { ...copy, snapshot: saved }
+    // A name from before the snapshot can be the snapshot's own, which the download would delete.
+    return { ...copy, to: newPath(session), snapshot: saved }
   }
   if (saved !== undefined) reportUndo(session, saved, { isComplete: false })
-  const backup = backsUp ? await backUpOnHosts(before, observed) : undefined
-  if (backup !== undefined) emit({ type: 'note', message: `the backup is saved, but ${partialUndoText(backup)}` })
+  if (backsUp) emit({ type: 'note', message: undoOnHostsText(await backUpOnHosts(before, observed)) })
   return later ?? resumed
 }
 

@@ -31,8 +31,15 @@ export function reportUndo({ emit }: Session, file: string, { isComplete }: { is
   emit({ type: 'note', message: `snapshot saved: ${file}; ${undo}` })
 }
 
+/** For `--use-backup`. Without a backup, a host keeps a plain snapshot. */
+export function undoOnHostsText(backup: string | undefined): string {
+  return backup === undefined
+    ? `copy that snapshot to a FILE here if you need it; ${partialUndoText('FILE')}`
+    : `the backup is saved, but ${partialUndoText(backup)}`
+}
+
 /** For a snapshot or a backup from before the members stopped. */
-export function partialUndoText(source: string): string {
+function partialUndoText(source: string): string {
   return `it may lack the last writes of the old cluster; ${undoText(source)}`
 }
 
