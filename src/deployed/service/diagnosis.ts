@@ -188,7 +188,7 @@ const table: Entry[] = [
     reason: "the data is another cluster's, or the cluster has other URLs for this member",
     // Both sides log the mismatch, so without a quorum this member may be the one with the original data.
     next: ({ canBeReplaced }) =>
-      `compare \`etcdctl member list\` with the inventory; ${canBeReplaced ? 'move data of another cluster away first' : 'keep its data, as the others have no quorum and may be the ones that differ'}`,
+      `compare \`etcdctl member list\` with the inventory; ${canBeReplaced ? 'move data of another cluster away first' : 'keep its data unless the others have a quorum, as they may be the ones that differ'}`,
   },
   {
     pattern: /certificate has expired or is not yet valid|x509: certificate has expired/i,
