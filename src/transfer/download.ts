@@ -24,15 +24,17 @@ export interface RemoteFile {
   what: string
   /** The file is a member's own database. The copy gets a checksum at its end, which makes it a snapshot. */
   addsChecksum?: true
+  /** The copy takes the place of an earlier one. */
+  replaces?: boolean
   /** A name for this content. A download with the same name into the same directory resumes an interrupted one. */
   resumesAs?: string
   /** Replaces facts of the error if the file cannot be read or is damaged. */
   ifFailed?: Partial<ErrorFacts>
 }
 
-/** Copies a file into a new local one, which appears only after it was verified. */
+/** Copies a file into a local one, which appears only after it was verified. */
 export function downloadFile(transfer: Transfer, host: Host, remote: RemoteFile, file: string): Promise<Received> {
-  const { path, sizeBytes, what, addsChecksum = false } = remote
+  const { path, sizeBytes, what, addsChecksum = false, replaces = false } = remote
   const { emit, signal } = transfer
   const failed = (answered: string): SourceFailed =>
     new SourceFailed({
@@ -45,7 +47,7 @@ export function downloadFile(transfer: Transfer, host: Host, remote: RemoteFile,
     })
   const resumesAs = sizeBytes < largeBytes ? undefined : remote.resumesAs
   return task(emit, { id: `download-${host.name}`, what, host: host.name }, (onProgress) =>
-    receiveSnapshot({ emit, file, sizeBytes, resumesAs, addsChecksum, damaged: failed }, async (local) => {
+    receiveSnapshot({ emit, file, sizeBytes, resumesAs, addsChecksum, replaces, damaged: failed }, async (local) => {
       const offset = local.sizeBytes()
       const write = (chunk: Uint8Array): void => {
         local.write(chunk)

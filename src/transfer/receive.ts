@@ -1,4 +1,4 @@
-import { writeSync } from 'node:fs'
+import { renameSync, writeSync } from 'node:fs'
 import { open, rm, type FileHandle } from 'node:fs/promises'
 import { basename, dirname, resolve } from 'node:path'
 
@@ -22,6 +22,8 @@ export interface Receiving {
   /** After an interruption, returns false if the source is lost with it. */
   canResume?: () => boolean
   addsChecksum?: boolean
+  /** An earlier file is replaced, but stays if the download fails. */
+  replaces?: boolean
   damaged: (why: string) => SourceFailed
 }
 
@@ -44,14 +46,14 @@ export interface GrowingFile {
 /** The source is missing or damaged, so that the bytes so far are of no use. */
 export class SourceFailed extends DeployError {}
 
-/** Hashes a snapshot while `fill` writes it. The file gets its name only once verified, and never replaces another. */
+/** Hashes a snapshot while `fill` writes it. The file gets its name only once verified. */
 export async function receiveSnapshot(
   receiving: Receiving,
   fill: (local: GrowingFile) => Promise<void>,
 ): Promise<Received> {
-  const { emit, resumesAs, addsChecksum } = receiving
+  const { emit, resumesAs, addsChecksum, replaces = false } = receiving
   const file = resolve(receiving.file)
-  refuseExisting(file)
+  if (!replaces) refuseExisting(file)
   const { path, handle, resumedBytes } = await openPart(file, resumesAs).catch(explained(file))
   const local = growingFile(handle, resumedBytes, receiving.sizeBytes, file)
   let isKept = false
@@ -65,7 +67,7 @@ export async function receiveSnapshot(
     const sum = await local.end()
     if (addsChecksum) local.write(Buffer.from(sum.sha256, 'hex'))
     else if (sum.broken !== undefined) throw receiving.damaged(sum.broken)
-    await keep(handle, local.synced(), path, file).catch(explained(file))
+    await keep(handle, local.synced(), path, { file, replaces }).catch(explained(file))
     const known = { sizeBytes: local.sizeBytes(), sha256: addsChecksum ? sum.sha256WithSum : sum.sha256 }
     knownFacts(handle.fd).sum = known
     return { file, ...known }
@@ -134,10 +136,16 @@ function growingFile(handle: FileHandle, resumedBytes: number, expectedBytes: nu
   }
 }
 
-async function keep(handle: FileHandle, earlierSync: Promise<void>, part: string, file: string): Promise<void> {
+async function keep(
+  handle: FileHandle,
+  earlierSync: Promise<void>,
+  part: string,
+  { file, replaces }: Pick<Receiving, 'file' | 'replaces'>,
+): Promise<void> {
   await earlierSync
   await handle.sync()
-  giveName(part, file)
+  if (replaces) renameSync(part, file)
+  else giveName(part, file)
   syncPath(dirname(file))
 }
 

@@ -1,4 +1,4 @@
-import { existsSync, rmSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { basename, join } from 'node:path'
 
 import { DeployError } from '#base/errors.ts'
@@ -52,9 +52,8 @@ export async function keepCopy(session: Session, { of, to }: Copy): Promise<bool
       type: 'note',
       message: `the cluster is complete, and other commands may run; Ctrl-C now only skips the copy of ${path}, which stays on ${host}`,
     })
-    rmSync(to, { force: true })
     const remote = { path, sizeBytes, what: `fetch a copy from ${host}`, ...(inode && { addsChecksum: true as const }) }
-    await downloadFile(session, hostOf(connections, host), remote, to)
+    await downloadFile(session, hostOf(connections, host), { ...remote, replaces: true }, to)
     return true
   } catch (error) {
     // The advice after an interruption is to repeat the command, which would restore again.

@@ -1,4 +1,3 @@
-import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { shellFile } from '#base/shell-file.ts'
@@ -23,7 +22,6 @@ export async function copyDatabase(
   { mayBeInUse = false } = {},
 ): Promise<void> {
   const named = { id: `database-${host}`, what: `copy the database of ${host}` }
-  rmSync(file, { force: true })
   const failed = (facts: { code: number; stderr: string }): SourceFailed =>
     new SourceFailed({
       ...scriptFailure(host, named.what, facts),
@@ -31,7 +29,7 @@ export async function copyDatabase(
     })
   const damaged = (stderr: string): SourceFailed => failed({ code: 0, stderr })
   await task(emit, named, () =>
-    receiveSnapshot({ emit, file, sizeBytes: Infinity, addsChecksum: true, damaged }, async (local) => {
+    receiveSnapshot({ emit, file, sizeBytes: Infinity, addsChecksum: true, replaces: true, damaged }, async (local) => {
       const script = { text: mayBeInUse ? 'cat -- "$1"' : readUnused, args: [databaseOf(cluster, host)] }
       const stdoutTo = (chunk: Uint8Array): void => {
         local.write(chunk)

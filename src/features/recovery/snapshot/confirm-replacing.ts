@@ -95,7 +95,7 @@ export async function confirmReplacing(
   }
   if (saved !== undefined && copy !== undefined) {
     emit({ type: 'note', message: `the data until now is saved in ${saved}` })
-    // A name from before the snapshot can be the snapshot's own, which the download would delete.
+    // Names differ only by their time, and the later data needs the later one.
     return { ...copy, to: newPath(session), snapshot: saved }
   }
   if (saved !== undefined) reportUndo(session, saved, { isComplete: false })

@@ -64,8 +64,10 @@ async function undoAfterRestore(inodeAt: string): Promise<{ note: string; conten
 
 test('the snapshot remains the undo if the download of the later writes fails', async () => {
   vi.mocked(downloadFile).mockRejectedValue(new DeployError({ message: 'the connection was lost' }))
-  expect(await undoAfterRestore(renamed)).toEqual({ note: expect.stringContaining('may lack'), content: 'snapshot' })
+  const undo = await undoAfterRestore(renamed)
+  expect(undo).toEqual({ note: expect.stringContaining('may lack'), content: 'snapshot' })
   expect(downloadFile).toHaveBeenCalledOnce()
+  expect(undo.note).not.toContain(vi.mocked(downloadFile).mock.lastCall?.[3])
 })
 
 test('the database of the new cluster is no undo, even if it has got the inode of the old one', async () => {
