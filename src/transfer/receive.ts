@@ -1,8 +1,8 @@
-import { renameSync, writeSync } from 'node:fs'
+import { writeSync } from 'node:fs'
 import { open, rm, type FileHandle } from 'node:fs/promises'
 import { basename, dirname, resolve } from 'node:path'
 
-import { syncPath } from '#base/durable-files.ts'
+import { renamePath, syncPath } from '#base/durable-files.ts'
 import { DeployError } from '#base/errors.ts'
 import type { Emit } from '#engine/events.ts'
 import { newGrowth, setSize } from '#etcd/snapshot/growth.ts'
@@ -144,8 +144,8 @@ async function keep(
 ): Promise<void> {
   await earlierSync
   await handle.sync()
-  if (replaces) renameSync(part, file)
-  else giveName(part, file)
+  if (replaces) return renamePath(part, file)
+  giveName(part, file)
   syncPath(dirname(file))
 }
 

@@ -22,7 +22,8 @@ test('the undo of a restore brings back the writes that came while its question 
   const site = await clusterOn(three)
   const file = join(site.folder, 'saved.db')
   const replace = ['snapshot restore', '--replace', '--yes', file]
-  const savedFiles = (): string[] => readdirSync(join(site.folder, '.etcd-deploy/snapshots'))
+  const savedFiles = (): string[] =>
+    readdirSync(join(site.folder, '.etcd-deploy/snapshots')).filter((name) => name.endsWith('.db'))
   await put('node1', 'first')
   await expectDone(site.run(['snapshot save', file]))
 
