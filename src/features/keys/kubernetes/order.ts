@@ -1,5 +1,5 @@
 import type { Item } from './items.ts'
-import { definitions } from './layout.ts'
+import { definitions, isContainer, isDefaultAccount } from './layout.ts'
 import type { Reference } from './stored.ts'
 
 /** Objects that are written together, after the clients have had `pauseS` seconds to catch up. */
@@ -23,16 +23,14 @@ export function writingOrder<T extends Item>(items: readonly T[], isMarkedNow: (
     marked = [],
     rest = [],
   } = Object.groupBy(items, (item) => {
-    const { resource, namespace = '', name, object } = item
-    const isContainer = resource === 'namespaces' || resource === definitions
+    const { resource, namespace = '', object } = item
     if (isMarkedNow(item)) {
-      if (isContainer) return 'containers'
+      if (isContainer(item)) return 'containers'
       // A volume without its claim would be released again.
       return object?.claimUid && missing.has(object.claimUid) ? 'rest' : 'marked'
     }
     if (object?.owners.length !== 0) return 'rest'
-    // Kubernetes creates this account as soon as the namespace is active.
-    if (resource === 'serviceaccounts' && name === 'default' && namespaces.has(namespace)) return 'accounts'
+    if (isDefaultAccount(item) && namespaces.has(namespace)) return 'accounts'
     // The garbage collector takes an owner for missing as long as kube-apiserver does not serve its kind.
     return resource === definitions ? 'containers' : 'rest'
   })

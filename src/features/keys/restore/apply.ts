@@ -8,12 +8,13 @@ import { keyText } from '../key-text.ts'
 import type { Member } from '../member.ts'
 import { firstOf, keysText, type Selection } from '../selection.ts'
 import { limitsOf } from './checks.ts'
+import { LastPass } from './last-pass.ts'
 import type { Omissions } from './left-out.ts'
 import type { Plan } from './plan.ts'
 import { sleepIn } from './quiet.ts'
 import { undoCommand } from './request.ts'
-import { findLost } from './verify.ts'
-import { writeSteps, type Written } from './write.ts'
+import { findLost, type Lost } from './verify.ts'
+import { writeSteps, type Hooks, type Writing, type Written } from './write.ts'
 
 /** The result among the events of `keys restore --json`. */
 export interface KeysRestoredJson extends Omissions {
@@ -51,7 +52,14 @@ export async function applyPlan(
     const { code, message, host, tried, answered, next } = error
     throw new DeployError({ code, message, host, tried, answered, next: [...next, ...ways], cause: error })
   }
-  const { written, conflicts, tooLarge } = await asChange(session, member, plan).catch(withWays)
+  const writing = { kv: member.kv, limits: limitsOf(member.observed), signal: session.signal }
+  // Before a resumed run, anyone may have deleted a written key on purpose.
+  const lastPass = plan.isResumed ? undefined : new LastPass(file, run.root, writing)
+  // A Pod's token is bound to the UID of its account, so the default account must be right before the workloads come.
+  const afterFirstPause = async (): Promise<unknown> => lastPass?.repair()
+  const { written, conflicts, tooLarge } = await asChange(session, member, plan, { ...writing, afterFirstPause }).catch(
+    withWays,
+  )
   session.emit({ type: 'note', message: `${keysText(written)} written`, ...(written > 0 && { stateChanged: true }) })
   if (tooLarge.length > 0)
     throw new DeployError({
@@ -60,10 +68,18 @@ export async function applyPlan(
       answered: listed(tooLarge).join('\n'),
       next: [`raise the setting max-request-bytes, then: ${suggest`up`}`, ...ways],
     })
-  const { again: deleted, later } = await task(session.emit, { id: 'verify', what: 'check that the keys stay' }, () =>
-    findLost(member.kv, run, plan, () => sleepIn(session)(settleMs)),
-  ).catch(withWays)
+  const verify = async (): Promise<Lost> => {
+    const lost = await findLost(member.kv, run, plan, () => sleepIn(session)(settleMs))
+    return (await lastPass?.repair(lost.again)) === true ? verify() : lost
+  }
+  const about = { id: 'verify', what: 'check that the keys stay' }
+  const { again: deleted, later } = await task(session.emit, about, verify).catch(withWays)
   await file.finish()
+  if (lastPass?.repaired)
+    session.emit({
+      type: 'note',
+      message: `${keysText(lastPass.repaired)} written again, as Kubernetes had not yet noticed that the deletion is cancelled`,
+    })
   if (deleted.length > 0)
     session.emit({
       type: 'warning',
@@ -143,7 +159,12 @@ export function reportResult(
 const settleMs = 3000
 
 /** Reports the writes like a change of a host. */
-async function asChange({ emit, signal }: Session, member: Member, { file, preview }: Plan): Promise<Written> {
+async function asChange(
+  { emit }: Session,
+  member: Member,
+  { file, preview }: Plan,
+  writing: Writing & Pick<Hooks, 'afterFirstPause'>,
+): Promise<Written> {
   const change = { id: 'keys', host: member.name, what: 'write the keys' }
   const [why, begunMs] = [file.header.origin, performance.now()]
   let dueMs = 0
@@ -156,7 +177,7 @@ async function asChange({ emit, signal }: Session, member: Member, { file, previ
   emit({ type: 'change-begin', ...change, why })
   let outcome: 'done' | 'failed' = 'failed'
   try {
-    const written = await writeSteps(file, { kv: member.kv, limits: limitsOf(member.observed), signal, onProgress })
+    const written = await writeSteps(file, { ...writing, onProgress })
     outcome = 'done'
     return written
   } finally {

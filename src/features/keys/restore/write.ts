@@ -17,8 +17,13 @@ export interface Writing {
   kv: Pick<KvClient, 'txn' | 'put' | 'range'>
   limits: Limits
   signal: AbortSignal
+}
+
+export interface Hooks {
   /** Receives the number of steps that this run has finished. */
   onProgress: (done: number) => void
+  /** The steps after the first pause wait for it. */
+  afterFirstPause?: () => Promise<unknown>
 }
 
 export interface Written {
@@ -39,7 +44,7 @@ const inFlight = 4
 const patienceMs = 60_000
 
 /** Writes the steps that have no outcome yet, in guarded transactions, and records each outcome in the file. */
-export async function writeSteps(file: UndoFile, writing: Writing): Promise<Written> {
+export async function writeSteps(file: UndoFile, writing: Writing & Hooks): Promise<Written> {
   const { sent, outcomes, conflicts, remarks } = await file.progress()
   const pauses = new Set(remarks.pauses)
   const result: Written = { written: [...outcomes.values()].filter(Boolean).length, conflicts: [], tooLarge: [] }
@@ -55,6 +60,7 @@ export async function writeSteps(file: UndoFile, writing: Writing): Promise<Writ
         const seconds = remarks.pauses?.filter((index) => index === batch[0]?.index).length
         if (seconds) await sleep(1000 * seconds)
         writing.signal.throwIfAborted()
+        if (seconds && batch[0]?.index === remarks.pauses?.[0]) await writing.afterFirstPause?.()
         await record({ sent: (batch.at(-1)?.index ?? 0) + 1 })
         await writeBatch({ ...writing, record, result }, batch, sent)
         writing.onProgress((done += batch.length))
@@ -65,6 +71,25 @@ export async function writeSteps(file: UndoFile, writing: Writing): Promise<Writ
     for (const worker of workers) if (worker.status === 'rejected') throw worker.reason
   })
   return result
+}
+
+/** Writes steps a second time, and returns how many. A step whose new guard fails keeps its first outcome. */
+export async function writeAgain(
+  file: UndoFile,
+  steps: AsyncIterable<NumberedStep>,
+  writing: Writing,
+): Promise<number> {
+  const result: Written = { written: 0, conflicts: [], tooLarge: [] }
+  await file.recording(async (recordAny) => {
+    const record = async (entry: Entry): Promise<void> => {
+      if ('revision' in entry && entry.revision > 0) await recordAny(entry)
+    }
+    for await (const batch of batchesOf(steps, new Map(), new Set(), writing.limits)) {
+      writing.signal.throwIfAborted()
+      await writeBatch({ ...writing, record, result }, batch, 0)
+    }
+  })
+  return result.written
 }
 
 /** A larger step is sent alone. */

@@ -4,7 +4,8 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 
 import type { RunEvent } from '#engine/events.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
-import { reportResult } from '#features/keys/restore/apply.ts'
+import { applyPlan, reportResult } from '#features/keys/restore/apply.ts'
+import { LastPass } from '#features/keys/restore/last-pass.ts'
 import { newPlan } from '#features/keys/restore/plan.ts'
 import { requestOf, type RestoreOptions } from '#features/keys/restore/request.ts'
 import type { UndoFile } from '#features/keys/restore/undo-file.ts'
@@ -92,12 +93,15 @@ describe.skipIf(someReleases.length === 0)('the keys of Kubernetes in a real etc
       output: JSON.stringify(events),
       preview: made.preview.lines().join('\n'),
       lost,
+      events,
+      apply: () => applyPlan({ ...request, session, member: { ...member, name: 'node1' } }, made, {}),
     }
   }
   const planAll = (given: RestoreOptions) => plan({ namespace: undefined, ...given }, root)
   const remove = (path: string) => deleteKeys(kv, root + path)
-  const write = (file: UndoFile) =>
-    writeSteps(file, { kv, limits: { operations: 128, requestBytes: 1e6 }, signal, onProgress() {} })
+  const writing = () => ({ kv, limits: { operations: 128, requestBytes: 1e6 }, signal })
+  const write = (file: UndoFile) => writeSteps(file, { ...writing(), onProgress() {} })
+  const read = async (path: string) => (await kv.range({ key: Buffer.from(root + path) })).kvs[0]
   const crd = 'apiextensions.k8s.io/customresourcedefinitions/bars.x.io'
   async function snapshot(): Promise<string> {
     const file = join(etcd.folder, `${tests}.db`)
@@ -318,6 +322,63 @@ describe.skipIf(someReleases.length === 0)('the keys of Kubernetes in a real etc
     expect(await plan({ undo: file.path })).toMatchObject({ paths: [], code: 0, leftOut: { terminating: 1 } })
     await put('x.io/bars/shop/b', 'Bar', marked)
     expect((await lost()).again).toHaveLength(1)
+  })
+
+  test('what the last pass over a namespace deletes comes back, the default account before the workloads', async () => {
+    const [account, deployment, bar] = ['serviceaccounts/shop/default', 'deployments/shop/a', 'x.io/bars/shop/a']
+    await put(account, 'ServiceAccount')
+    await put(deployment, 'Deployment')
+    await put(bar, 'Bar')
+    const values = () =>
+      Promise.all([account, deployment, bar].map(async (path) => (await read(path))?.value.toString()))
+    const before = await values()
+    await put('namespaces/shop', 'Namespace', marked)
+    await put(bar, 'Bar', marked)
+    for (const path of [account, deployment]) await remove(path)
+    const { apply, events, file } = await plan()
+
+    const applied = apply()
+    await expect.poll(() => read(account), { timeout: 20_000 }).toBeDefined()
+    await remove(account)
+    await put(account, 'ServiceAccount', { metadata: { uid: 'new' } })
+    await expect.poll(() => read(deployment), { timeout: 20_000 }).toBeDefined()
+    expect(await values()).toEqual(before)
+    await remove(deployment)
+    await put(bar, 'Bar', marked)
+
+    expect(await applied).toBe(0)
+    expect(await values()).toEqual(before)
+    expect(JSON.stringify(events)).toContain('3 keys written again')
+    expect((await plan({ undo: file.path })).leftOut.rewritten).toBe(0)
+  }, 60_000)
+
+  test('a key is written again only once, and only inside a namespace or CRD whose deletion is cancelled', async () => {
+    const [secret, pod] = ['secrets/shop/a', 'pods/shop/a']
+    const [inside, outside, bar] = ['configmaps/shop/a', 'configmaps/other/a', 'x.io/bars/other/a']
+    const paths = [secret, pod, inside, outside, bar]
+    await put('namespaces/other', 'Namespace')
+    for (const path of paths) await put(path, 'Some')
+    const revision = `${await put(crd, 'CustomResourceDefinition')}`
+    await put('namespaces/shop', 'Namespace', marked)
+    await put(crd, 'CustomResourceDefinition', marked)
+    for (const path of paths) await remove(path)
+    const { file, lost } = await planAll({ revision })
+    await write(file)
+    const lastPass = new LastPass(file, root, writing())
+    const lostAfterRepair = async (): Promise<Set<string>> => {
+      await lastPass.repair((await lost()).again)
+      return new Set((await lost()).again.map((key) => key.toString().slice(root.length)))
+    }
+
+    for (const path of [secret, outside, bar]) await remove(path)
+    await put(secret, 'Some', { metadata: { uid: 'new' } })
+    await put(pod, 'Some', marked)
+    expect(await lostAfterRepair()).toEqual(new Set([secret, pod, outside]))
+    await remove(bar)
+    await put('namespaces/shop', 'Namespace', marked)
+    await remove(inside)
+    expect(await lostAfterRepair()).toEqual(new Set([...paths, 'namespaces/shop']))
+    expect(lastPass.repaired).toBe(1)
   })
 
   test('--until takes the consequences of a deletion, but no earlier, later or routine one', async () => {
