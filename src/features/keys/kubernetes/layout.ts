@@ -59,11 +59,6 @@ export function definitionOf(resource: string): string | undefined {
   return resource.split('/').toReversed().join('.')
 }
 
-/** True for a namespace or a CRD. */
-export function isContainer({ resource }: Place): boolean {
-  return resource === 'namespaces' || resource === definitions
-}
-
 /** Kubernetes creates this account whenever an active namespace lacks it. */
 export function isDefaultAccount({ resource, name }: Place): boolean {
   return resource === 'serviceaccounts' && name === 'default'

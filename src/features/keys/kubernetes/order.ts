@@ -1,5 +1,5 @@
 import type { Item } from './items.ts'
-import { definitions, isContainer, isDefaultAccount } from './layout.ts'
+import { definitions, isDefaultAccount } from './layout.ts'
 import type { Reference } from './stored.ts'
 
 /** Objects that are written together, after the clients have had `pauseS` seconds to catch up. */
@@ -24,8 +24,9 @@ export function writingOrder<T extends Item>(items: readonly T[], isMarkedNow: (
     rest = [],
   } = Object.groupBy(items, (item) => {
     const { resource, namespace = '', object } = item
+    const isContainer = resource === 'namespaces' || resource === definitions
     if (isMarkedNow(item)) {
-      if (isContainer(item)) return 'containers'
+      if (isContainer) return 'containers'
       // A volume without its claim would be released again.
       return object?.claimUid && missing.has(object.claimUid) ? 'rest' : 'marked'
     }

@@ -8,13 +8,13 @@ import { keyText } from '../key-text.ts'
 import type { Member } from '../member.ts'
 import { firstOf, keysText, type Selection } from '../selection.ts'
 import { limitsOf } from './checks.ts'
-import { LastPass } from './last-pass.ts'
+import { keepDefaultAccounts } from './default-accounts.ts'
 import type { Omissions } from './left-out.ts'
 import type { Plan } from './plan.ts'
 import { sleepIn } from './quiet.ts'
 import { undoCommand } from './request.ts'
-import { findLost, type Lost } from './verify.ts'
-import { writeSteps, type Hooks, type Writing, type Written } from './write.ts'
+import { findLost } from './verify.ts'
+import { writeSteps, type Written } from './write.ts'
 
 /** The result among the events of `keys restore --json`. */
 export interface KeysRestoredJson extends Omissions {
@@ -32,12 +32,10 @@ export interface KeysRestoredJson extends Omissions {
   undoFile: string | null
 }
 
+type Run = Selection & { session: Session; member: Member }
+
 /** Writes a plan that the user has confirmed. */
-export async function applyPlan(
-  run: Selection & { session: Session; member: Member },
-  plan: Plan,
-  options: CommonOptions,
-): Promise<ExitCode> {
+export async function applyPlan(run: Run, plan: Plan, options: CommonOptions): Promise<ExitCode> {
   const { session, member } = run
   const { file, remarks } = plan
   const undo = undoCommand(file)
@@ -52,14 +50,7 @@ export async function applyPlan(
     const { code, message, host, tried, answered, next } = error
     throw new DeployError({ code, message, host, tried, answered, next: [...next, ...ways], cause: error })
   }
-  const writing = { kv: member.kv, limits: limitsOf(member.observed), signal: session.signal }
-  // Before a resumed run, anyone may have deleted a written key on purpose.
-  const lastPass = plan.isResumed ? undefined : new LastPass(file, run.root, writing)
-  // A Pod's token is bound to the UID of its account, so the default account must be right before the workloads come.
-  const afterFirstPause = async (): Promise<unknown> => lastPass?.repair()
-  const { written, conflicts, tooLarge } = await asChange(session, member, plan, { ...writing, afterFirstPause }).catch(
-    withWays,
-  )
+  const { written, conflicts, tooLarge } = await asChange(run, plan).catch(withWays)
   session.emit({ type: 'note', message: `${keysText(written)} written`, ...(written > 0 && { stateChanged: true }) })
   if (tooLarge.length > 0)
     throw new DeployError({
@@ -68,18 +59,10 @@ export async function applyPlan(
       answered: listed(tooLarge).join('\n'),
       next: [`raise the setting max-request-bytes, then: ${suggest`up`}`, ...ways],
     })
-  const verify = async (): Promise<Lost> => {
-    const lost = await findLost(member.kv, run, plan, () => sleepIn(session)(settleMs))
-    return (await lastPass?.repair(lost.again)) === true ? verify() : lost
-  }
-  const about = { id: 'verify', what: 'check that the keys stay' }
-  const { again: deleted, later } = await task(session.emit, about, verify).catch(withWays)
+  const { again: deleted, later } = await task(session.emit, { id: 'verify', what: 'check that the keys stay' }, () =>
+    findLost(member.kv, run, plan, () => sleepIn(session)(settleMs)),
+  ).catch(withWays)
   await file.finish()
-  if (lastPass?.repaired)
-    session.emit({
-      type: 'note',
-      message: `${keysText(lastPass.repaired)} written again, as Kubernetes had not yet noticed that the deletion is cancelled`,
-    })
   if (deleted.length > 0)
     session.emit({
       type: 'warning',
@@ -160,10 +143,8 @@ const settleMs = 3000
 
 /** Reports the writes like a change of a host. */
 async function asChange(
-  { emit }: Session,
-  member: Member,
-  { file, preview }: Plan,
-  writing: Writing & Pick<Hooks, 'afterFirstPause'>,
+  { session: { emit, signal }, member, root }: Run,
+  { file, preview, isResumed }: Plan,
 ): Promise<Written> {
   const change = { id: 'keys', host: member.name, what: 'write the keys' }
   const [why, begunMs] = [file.header.origin, performance.now()]
@@ -173,11 +154,18 @@ async function asChange(
     dueMs = performance.now() + 100
     emit({ type: 'progress', ...change, state: `${done.toLocaleString('en-US')} of ${keysText(preview.count)}` })
   }
+  const writing = { kv: member.kv, limits: limitsOf(member.observed), signal }
+  const afterFirstPause = async (): Promise<void> => {
+    // Since an interruption, Pods may have begun to use a new account.
+    const keys = isResumed ? [] : await keepDefaultAccounts(file, root, writing)
+    const message = `written again, as Kubernetes had not yet noticed the restore: ${listed(keys).join(', ')}`
+    if (keys.length > 0) emit({ type: 'note', message })
+  }
   emit({ type: 'wave', number: 1, changes: [{ ...change, why }] })
   emit({ type: 'change-begin', ...change, why })
   let outcome: 'done' | 'failed' = 'failed'
   try {
-    const written = await writeSteps(file, { ...writing, onProgress })
+    const written = await writeSteps(file, { ...writing, onProgress, afterFirstPause })
     outcome = 'done'
     return written
   } finally {

@@ -23,7 +23,7 @@ export interface Hooks {
   /** Receives the number of steps that this run has finished. */
   onProgress: (done: number) => void
   /** The steps after the first pause wait for it. */
-  afterFirstPause?: () => Promise<unknown>
+  afterFirstPause?: () => Promise<void>
 }
 
 export interface Written {
@@ -73,23 +73,24 @@ export async function writeSteps(file: UndoFile, writing: Writing & Hooks): Prom
   return result
 }
 
-/** Writes steps a second time, and returns how many. A step whose new guard fails keeps its first outcome. */
+/** Writes steps a second time, and returns their indexes. A step whose new guard fails keeps its first outcome. */
 export async function writeAgain(
   file: UndoFile,
-  steps: AsyncIterable<NumberedStep>,
+  steps: readonly NumberedStep[],
   writing: Writing,
-): Promise<number> {
+): Promise<Set<number>> {
+  const written = new Set<number>()
   const result: Written = { written: 0, conflicts: [], tooLarge: [] }
   await file.recording(async (recordAny) => {
     const record = async (entry: Entry): Promise<void> => {
-      if ('revision' in entry && entry.revision > 0) await recordAny(entry)
+      if (!('revision' in entry) || entry.revision === 0) return
+      await recordAny(entry)
+      for (const index of entry.indexes) written.add(index)
     }
-    for await (const batch of batchesOf(steps, new Map(), new Set(), writing.limits)) {
-      writing.signal.throwIfAborted()
+    for await (const batch of batchesOf(steps, new Map(), new Set(), writing.limits))
       await writeBatch({ ...writing, record, result }, batch, 0)
-    }
   })
-  return result.written
+  return written
 }
 
 /** A larger step is sent alone. */
@@ -98,7 +99,7 @@ export function batchBytesOf(limits: Limits): number {
 }
 
 async function* batchesOf(
-  steps: AsyncIterable<NumberedStep>,
+  steps: AsyncIterable<NumberedStep> | Iterable<NumberedStep>,
   outcomes: ReadonlyMap<number, number>,
   pauses: ReadonlySet<number>,
   limits: Limits,

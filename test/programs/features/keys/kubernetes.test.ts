@@ -1,12 +1,12 @@
 import { join } from 'node:path'
 
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 
 import type { RunEvent } from '#engine/events.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
 import { applyPlan, reportResult } from '#features/keys/restore/apply.ts'
-import { LastPass } from '#features/keys/restore/last-pass.ts'
-import { newPlan } from '#features/keys/restore/plan.ts'
+import { keepDefaultAccounts } from '#features/keys/restore/default-accounts.ts'
+import { newPlan, type Plan } from '#features/keys/restore/plan.ts'
 import { requestOf, type RestoreOptions } from '#features/keys/restore/request.ts'
 import type { UndoFile } from '#features/keys/restore/undo-file.ts'
 import { findLost } from '#features/keys/restore/verify.ts'
@@ -94,7 +94,8 @@ describe.skipIf(someReleases.length === 0)('the keys of Kubernetes in a real etc
       preview: made.preview.lines().join('\n'),
       lost,
       events,
-      apply: () => applyPlan({ ...request, session, member: { ...member, name: 'node1' } }, made, {}),
+      apply: (changes: Partial<Plan> = {}) =>
+        applyPlan({ ...request, session, member: { ...member, name: 'node1' } }, { ...made, ...changes }, {}),
     }
   }
   const planAll = (given: RestoreOptions) => plan({ namespace: undefined, ...given }, root)
@@ -324,61 +325,94 @@ describe.skipIf(someReleases.length === 0)('the keys of Kubernetes in a real etc
     expect((await lost()).again).toHaveLength(1)
   })
 
-  test('what the last pass over a namespace deletes comes back, the default account before the workloads', async () => {
-    const [account, deployment, bar] = ['serviceaccounts/shop/default', 'deployments/shop/a', 'x.io/bars/shop/a']
-    await put(account, 'ServiceAccount')
-    await put(deployment, 'Deployment')
-    await put(bar, 'Bar')
-    const values = () =>
-      Promise.all([account, deployment, bar].map(async (path) => (await read(path))?.value.toString()))
-    const before = await values()
-    await put('namespaces/shop', 'Namespace', marked)
-    await put(bar, 'Bar', marked)
-    for (const path of [account, deployment]) await remove(path)
-    const { apply, events, file } = await plan()
+  describe('the default account of a namespace whose deletion is cancelled', () => {
+    const [account, deployment] = ['serviceaccounts/shop/default', 'deployments/shop/a']
+    const create = (uid: string) => put(account, 'ServiceAccount', { metadata: { uid } })
+    const uid = async () => /"uid":"(.*?)"/.exec((await read(account))?.value.toString() ?? '')?.[1]
+    const replace = async () => {
+      await remove(account)
+      await create('new')
+    }
+    afterEach(() => void vi.restoreAllMocks())
 
-    const applied = apply()
-    await expect.poll(() => read(account), { timeout: 20_000 }).toBeDefined()
-    await remove(account)
-    await put(account, 'ServiceAccount', { metadata: { uid: 'new' } })
-    await expect.poll(() => read(deployment), { timeout: 20_000 }).toBeDefined()
-    expect(await values()).toEqual(before)
-    await remove(deployment)
-    await put(bar, 'Bar', marked)
-
-    expect(await applied).toBe(0)
-    expect(await values()).toEqual(before)
-    expect(JSON.stringify(events)).toContain('3 keys written again')
-    expect((await plan({ undo: file.path })).leftOut.rewritten).toBe(0)
-  }, 60_000)
-
-  test('a key is written again only once, and only inside a namespace or CRD whose deletion is cancelled', async () => {
-    const [secret, pod] = ['secrets/shop/a', 'pods/shop/a']
-    const [inside, outside, bar] = ['configmaps/shop/a', 'configmaps/other/a', 'x.io/bars/other/a']
-    const paths = [secret, pod, inside, outside, bar]
-    await put('namespaces/other', 'Namespace')
-    for (const path of paths) await put(path, 'Some')
-    const revision = `${await put(crd, 'CustomResourceDefinition')}`
-    await put('namespaces/shop', 'Namespace', marked)
-    await put(crd, 'CustomResourceDefinition', marked)
-    for (const path of paths) await remove(path)
-    const { file, lost } = await planAll({ revision })
-    await write(file)
-    const lastPass = new LastPass(file, root, writing())
-    const lostAfterRepair = async (): Promise<Set<string>> => {
-      await lastPass.repair((await lost()).again)
-      return new Set((await lost()).again.map((key) => key.toString().slice(root.length)))
+    async function planCancel() {
+      await create('old')
+      await put(deployment, 'Deployment')
+      await put('namespaces/shop', 'Namespace', marked)
+      for (const path of [account, deployment]) await remove(path)
+      return plan()
+    }
+    /** Runs each action after one of the restore's next transactions. */
+    function afterTransactions(...actions: (() => Promise<unknown>)[]): void {
+      const txn = kv.txn.bind(kv)
+      let isActing = false
+      vi.spyOn(kv, 'txn').mockImplementation(async (transaction) => {
+        const answer = await txn(transaction)
+        if (isActing) return answer
+        isActing = true
+        await actions.shift()?.()
+        isActing = false
+        return answer
+      })
     }
 
-    for (const path of [secret, outside, bar]) await remove(path)
-    await put(secret, 'Some', { metadata: { uid: 'new' } })
-    await put(pod, 'Some', marked)
-    expect(await lostAfterRepair()).toEqual(new Set([secret, pod, outside]))
-    await remove(bar)
-    await put('namespaces/shop', 'Namespace', marked)
-    await remove(inside)
-    expect(await lostAfterRepair()).toEqual(new Set([...paths, 'namespaces/shop']))
-    expect(lastPass.repaired).toBe(1)
+    test('comes back before the workloads if the last pass deletes it', async () => {
+      const { apply, events, file } = await planCancel()
+      afterTransactions(replace)
+      expect(await apply()).toBe(0)
+      expect(await uid()).toBe('old')
+      expect((await read(account))?.modRevision).toBeLessThan((await read(deployment))?.createRevision ?? 0)
+      expect(JSON.stringify(events)).toMatch(/written again.*serviceaccounts\/shop\/default/)
+      expect((await plan({ undo: file.path })).leftOut.rewritten).toBe(0)
+    }, 60_000)
+
+    test('stays replaced once the workloads are written', async () => {
+      const { apply } = await planCancel()
+      afterTransactions(async () => {}, replace)
+      expect(await apply()).toBe(4)
+      expect(await uid()).toBe('new')
+    }, 60_000)
+
+    test('stays replaced in a resumed restore', async () => {
+      const { apply } = await planCancel()
+      afterTransactions(replace)
+      expect(await apply({ isResumed: true })).toBe(4)
+      expect(await uid()).toBe('new')
+    }, 60_000)
+
+    test('comes back if the new one is created between the check and the write', async () => {
+      const { file } = await planCancel()
+      await write(file)
+      await remove(account)
+      const txn = kv.txn.bind(kv)
+      vi.spyOn(kv, 'txn').mockImplementationOnce((transaction) => create('new').then(() => txn(transaction)))
+      expect(await keepDefaultAccounts(file, root, writing())).toHaveLength(1)
+      expect(await uid()).toBe('old')
+    })
+
+    test('is not written after an update, or after another deletion of the namespace', async () => {
+      const { file } = await planCancel()
+      await write(file)
+      const keep = () => keepDefaultAccounts(file, root, writing())
+      await put(account, 'ServiceAccount', { metadata: { uid: 'old', labels: { a: 'b' } } })
+      expect(await keep()).toEqual([])
+      await remove(account)
+      await put('namespaces/shop', 'Namespace', marked)
+      expect(await keep()).toEqual([])
+      await remove('namespaces/shop')
+      expect(await keep()).toEqual([])
+      await put('namespaces/shop', 'Namespace', { metadata: { uid: 'new' } })
+      expect(await keep()).toEqual([])
+    })
+
+    test('is not written again if the deletion had ended', async () => {
+      await create('old')
+      const revision = await deleteAll()
+      const { file } = await plan({ revision: `${revision}` })
+      await write(file)
+      await replace()
+      expect(await keepDefaultAccounts(file, root, writing())).toEqual([])
+    })
   })
 
   test('--until takes the consequences of a deletion, but no earlier, later or routine one', async () => {
