@@ -159,7 +159,8 @@ async function asChange(
     // Since an interruption, Pods may have begun to use a new account.
     const keys = isResumed ? [] : await keepDefaultAccounts(file, root, writing)
     const message = `written again, as Kubernetes had not yet noticed the restore: ${listed(keys).join(', ')}`
-    if (keys.length > 0) emit({ type: 'note', message })
+    const lines = ['  if a Pod was created there in the last three seconds, delete it: its token is no longer valid']
+    if (keys.length > 0) emit({ type: 'note', message, lines })
   }
   emit({ type: 'wave', number: 1, changes: [{ ...change, why }] })
   emit({ type: 'change-begin', ...change, why })

@@ -1,5 +1,6 @@
 import pLimit from 'p-limit'
 
+import { failedWith } from '#etcd/kv/errors.ts'
 import { isDefaultAccount, keyAt, placeOf } from '../kubernetes/layout.ts'
 import { gainsMark, haveOtherUids, markedObject } from '../kubernetes/stored.ts'
 import type { NumberedStep, UndoFile } from './undo-file.ts'
@@ -26,7 +27,9 @@ export async function keepDefaultAccounts(file: UndoFile, root: string, writing:
   // The first guard fails if Kubernetes creates the new account just then.
   for (let tries = 0; tries < 2; tries++) {
     const left = accounts.filter(({ step }) => !written.has(step.index))
-    const lost = (await pLimit(8).map(left, (account) => stepIfLost(writing.kv, account))).flat()
+    const lost = (
+      await pLimit(8).map(left, (account) => stepIfLost(writing.kv, account).catch(skipIfUnavailable))
+    ).flat()
     if (lost.length === 0) break
     const done = await writeAgain(file, lost, writing)
     for (const { index, key } of lost) if (done.has(index)) written.set(index, key)
@@ -58,4 +61,10 @@ async function stepIfLost(kv: Writing['kv'], { step, revision, namespace }: Acco
   const [present] = (await kv.range({ key: namespace.key })).kvs
   if (present === undefined || markedObject(present.value) || haveOtherUids(namespace.value, present.value)) return []
   return [{ ...step, guard: account?.modRevision ?? 0 }]
+}
+
+/** An election must not end the restore here. The final check reports an account that is lost. */
+function skipIfUnavailable(error: unknown): NumberedStep[] {
+  if (!failedWith(error, 'unavailable')) throw error
+  return []
 }

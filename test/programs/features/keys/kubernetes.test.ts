@@ -4,6 +4,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi 
 
 import type { RunEvent } from '#engine/events.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
+import { KvError } from '#etcd/kv/errors.ts'
 import { applyPlan, reportResult } from '#features/keys/restore/apply.ts'
 import { keepDefaultAccounts } from '#features/keys/restore/default-accounts.ts'
 import { newPlan, type Plan } from '#features/keys/restore/plan.ts'
@@ -364,21 +365,21 @@ describe.skipIf(someReleases.length === 0)('the keys of Kubernetes in a real etc
       expect((await read(account))?.modRevision).toBeLessThan((await read(deployment))?.createRevision ?? 0)
       expect(JSON.stringify(events)).toMatch(/written again.*serviceaccounts\/shop\/default/)
       expect((await plan({ undo: file.path })).leftOut.rewritten).toBe(0)
-    }, 60_000)
+    })
 
     test('stays replaced once the workloads are written', async () => {
       const { apply } = await planCancel()
       afterTransactions(async () => {}, replace)
       expect(await apply()).toBe(4)
       expect(await uid()).toBe('new')
-    }, 60_000)
+    })
 
     test('stays replaced in a resumed restore', async () => {
       const { apply } = await planCancel()
       afterTransactions(replace)
       expect(await apply({ isResumed: true })).toBe(4)
       expect(await uid()).toBe('new')
-    }, 60_000)
+    })
 
     test('comes back if the new one is created between the check and the write', async () => {
       const { file } = await planCancel()
@@ -403,6 +404,15 @@ describe.skipIf(someReleases.length === 0)('the keys of Kubernetes in a real etc
       expect(await keep()).toEqual([])
       await put('namespaces/shop', 'Namespace', { metadata: { uid: 'new' } })
       expect(await keep()).toEqual([])
+    })
+
+    test('is left to the final check during an election', async () => {
+      const { file } = await planCancel()
+      await write(file)
+      await replace()
+      const facts = { host: 'node1', tried: 'read keys', answered: 'etcdserver: leader changed' }
+      vi.spyOn(kv, 'range').mockRejectedValueOnce(new KvError({ ...facts, reason: 'unavailable' }))
+      expect(await keepDefaultAccounts(file, root, writing())).toEqual([])
     })
 
     test('is not written again if the deletion had ended', async () => {
