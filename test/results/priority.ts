@@ -9,7 +9,7 @@ export interface Limits {
 }
 
 /** This many successive runs of CI reach all tests. */
-const ciCycle = 5
+const ciCycle = 6
 
 /**
  * Orders the tests for a run that may not reach its end: failures, then changed, unstable and skipped files for at most

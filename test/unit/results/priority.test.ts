@@ -36,7 +36,7 @@ test.for([
   ['all have passed', {}],
   ['all have changed', { fileHash: 'earlier' }],
   ['all are unstable', { outcome: 'unstable' }],
-] as const)('five runs of CI reach all lab files at their recorded times, if %s', async ([, changes]) => {
+] as const)('six runs of CI reach all lab files at their recorded times, if %s', async ([, changes]) => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
   // Failures are left out, as CI is red while there are any.
@@ -48,7 +48,7 @@ test.for([
     ]),
   )
   const open = new Set(files.map(({ file }) => file))
-  for (let ciRun = 13; ciRun < 18; ciRun++) {
+  for (let ciRun = 13; ciRun < 19; ciRun++) {
     const reached = await reachedInTime(byPriority(files, results, { seconds: 2 * ciSeconds, ciRun }), results)
     expect(reached.filter((file) => open.delete(file))).not.toEqual([])
   }
