@@ -117,7 +117,7 @@ function trialsToRun(
 ): Trial[] {
   const [all, results] = [trials.map((trial) => ({ id: idOf(trial), trial })), readResults()]
   const own = shard === undefined ? all : inShard(all, committedResults(), shard)
-  const ordered = minutes === Infinity ? own : byPriority(own, results, { seconds: minutes * 60 * labs.length })
+  const ordered = minutes === Infinity ? own : byPriority(own, results)
   return ordered.map(({ trial }) => trial)
 }
 

@@ -6,8 +6,7 @@ import { printError } from '../lab/print-error.ts'
 import { prepareReleases } from '../lab/releases/prepare.ts'
 import { defaultSuite, type Suite } from '../lab/suites.ts'
 import { unmetNeeds } from '../left-out.ts'
-import { ciRunNumber } from '../results/ci-run.ts'
-import { byPriority } from '../results/priority.ts'
+import { byCommit, byPriority } from '../results/priority.ts'
 import { committedResults, readResults } from '../results/record.ts'
 import { openRecorder } from '../results/recorder.ts'
 import { inShard } from '../results/shards.ts'
@@ -22,7 +21,7 @@ import { npmScript, outcomeOf, stage, total, type Counts } from './stage.ts'
 import { summaryText, type Summary } from './summary.ts'
 import { everyCommand, fullFiles, labTestId, labTests, otherSuites, releaseFiles } from './tiers.ts'
 import { runProject } from './vitest.ts'
-import { isPackaged } from './where-run.ts'
+import { headCommit, isPackaged } from './where-run.ts'
 
 const options = optionsOrExit()
 const { words, parts, untilMs, shard } = options
@@ -166,10 +165,12 @@ async function labFiles(tier: 'full' | 'release' | Suite, files: readonly string
 async function filesToRun(tier: string, files: readonly string[]): Promise<string[]> {
   const all = labTests(tier, chosen(files))
   const open = (shard === undefined ? all : inShard(all, committedResults(), shard)).filter(({ id }) => !isLeftOut(id))
-  const seconds = (((untilMs ?? Infinity) - Date.now()) / 1000) * labs.numbers.length
-  const ciRun = ci && untilMs !== undefined ? await ciRunNumber() : undefined
-  if (ciRun !== undefined) console.log(`This is run ${ciRun} of CI.`)
-  return byPriority(open, readResults(), { seconds, ciRun }).map(({ file }) => file)
+  if (!ci || untilMs === undefined) return byPriority(open, readResults()).map(({ file }) => file)
+  const commit = await headCommit()
+  console.log(
+    `This is a sample of ${open.length} files: they run in the order of commit ${commit} until the time is up.`,
+  )
+  return byCommit(open, commit).map(({ file }) => file)
 }
 
 function chosen(files: readonly string[]): string[] {

@@ -12,7 +12,7 @@ npm run test:release takes the same. Both save each result in test/results/lates
   --rest     leave out what npm test runs
   --resume   leave out the passes that count for a release
   --once     do not repeat a lab file that fails
-  --minutes  end the lab files after this time
+  --minutes  end the lab files after this time; failures run first, but with CI=true the commit's hash decides the order
   --shard    only this share of the simulation and the lab files; fails if one of its files is skipped or not run`
 
 export interface Options extends Record<'full' | 'release' | 'rest' | 'resume' | 'once' | 'help', boolean> {

@@ -11,7 +11,11 @@ const repository = join(import.meta.dirname, '../..')
 /** Returns the tested commit, with `-dirty` if other files than the record of results differ from it. */
 export async function commitNow(): Promise<string> {
   const changed = await outputOf('git', ['status', '--porcelain', '--', ':(top,exclude)test/results/latest.jsonl'])
-  return `${await outputOf('git', ['rev-parse', '--short=8', 'HEAD'])}${changed === '' ? '' : '-dirty'}`
+  return `${await headCommit()}${changed === '' ? '' : '-dirty'}`
+}
+
+export function headCommit(): Promise<string> {
+  return outputOf('git', ['rev-parse', '--short=8', 'HEAD'])
 }
 
 const sourcePaths = [
