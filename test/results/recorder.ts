@@ -10,7 +10,10 @@ export interface Recorder {
   standing(): string
 }
 
-/** Opens the record for one run. Results of other tests than `all` are dropped, so that the record does not grow. */
+/**
+ * Opens the record for one run. Passes of tests that `all` lacks are dropped, so that the record does not grow. Their
+ * other results stay, or renaming a test would hide its failure.
+ */
 export async function openRecorder(
   all: readonly Test[],
   { file = recordFile, sourceNow = sourceHash } = {},
@@ -39,7 +42,7 @@ export async function openRecorder(
         ...(test.keptFor !== undefined && { version: test.keptFor }),
         ...(test.fileHash !== undefined && { fileHash: test.fileHash }),
       }
-      const others = Object.entries(results).filter(([other]) => tests.has(other))
+      const others = Object.entries(results).filter(([other, { outcome }]) => tests.has(other) || outcome !== 'passed')
       writeResults({ ...Object.fromEntries(others), [id]: entry }, file)
     },
     standing: () => standingLine(all, readResults(file), sourceNow()),

@@ -18,7 +18,11 @@ function checkout() {
   writeResults({ deleted: entry() }, file)
   return {
     results: () => readResults(file),
-    open: () => openRecorder([{ id: 'a' }, { id: 'b' }], { file, sourceNow: () => sourceHash(root) }),
+    open: (ids = ['a', 'b']) =>
+      openRecorder(
+        ids.map((id) => ({ id })),
+        { file, sourceNow: () => sourceHash(root) },
+      ),
     write(path: string, text: string): void {
       mkdirSync(dirname(join(root, path)), { recursive: true })
       writeFileSync(join(root, path), text)
@@ -36,6 +40,21 @@ test('two runs share the record, which keeps only the latest result of each list
   expect(Object.keys(results()).toSorted()).toEqual(['a', 'b'])
   expect(results()).toMatchObject({ a: { outcome: 'failed', seconds: 5 }, b: { outcome: 'passed', seconds: 5 } })
 })
+
+test.for(['failed', 'unstable', 'skipped'] as const)(
+  'the result "%s" stays if its test is no longer listed, until the test returns and passes',
+  async (outcome) => {
+    const { open, results } = checkout()
+    const before = await open(['old name'])
+    before.save('old name', { outcome, seconds: 1 })
+    const renamed = await open(['new name'])
+    renamed.save('new name', pass)
+    expect(results()).toMatchObject({ 'old name': { outcome }, 'new name': { outcome: 'passed' } })
+    before.save('old name', pass)
+    renamed.save('new name', pass)
+    expect(Object.keys(results())).toEqual(['new name'])
+  },
+)
 
 test('the newer line of a merged record counts, and a damaged one is named', () => {
   const { results, write } = checkout()

@@ -42,6 +42,19 @@ describe.for([
   })
 })
 
+test.for(['failed', 'unstable', 'skipped'] as const)(
+  'the result "%s" of a test that is no longer listed blocks the release, but a pass does not',
+  (outcome) => {
+    const results = { ...passed, 'wide renamed': entry({ outcome }), 'full deleted': entry() }
+    expect(releaseBlockers(required, results, source)).toEqual([
+      expect.stringContaining('no longer exist'),
+      `  wide renamed: ${outcome} on c`,
+      expect.stringContaining('Restore each test'),
+      expect.stringContaining('delete the old line from test/results/latest.jsonl'),
+    ])
+  },
+)
+
 test('after a fix, only test:full begins again, and the other passes of this version are listed', () => {
   const results = Object.fromEntries(
     Object.entries(passed).map(([id, own]) => [id, { ...own, version: manifest.version }]),
