@@ -32,6 +32,8 @@ interface Excuse {
   scenario: RegExp
   /** Matches `CHECK: MESSAGE`. */
   finding: RegExp
+  /** Matches the finding's shortest trace, with `; ` between its steps. */
+  trace?: RegExp
   why: string
 }
 
@@ -68,6 +70,25 @@ const excuses: Excuse[] = [
     why: 'The only voter is lost. The refusal names the snapshot that the replacement has saved.',
   },
   {
+    scenario: /^remove-of-two$/,
+    finding: /^Live: the advice goes round: member remove node2, member remove node2 --abort$/,
+    trace: /^member remove node2 @[1-3]; \w+ node2;/,
+    why: 'A known bug: if node2 fails before etcd has removed it, the command and its `--abort` both need the lost quorum.',
+  },
+  {
+    scenario: /^remove-of-two$/,
+    finding:
+      /^(Live: the advice goes round: member remove node2, recover( --gone node1)?|Honest: recover is refused: this member is not gone: .*|Honest: recover --gone node1 is refused: no host of the inventory answers)$/,
+    trace: /^member remove node2 @\d+; (wipe|kill) node1;/,
+    why: 'A known bug: node1 is lost, and `recover` cannot use the data of node2, which has left the inventory already.',
+  },
+  {
+    scenario: /^remove-of-two$/,
+    finding: /^(Honest: recover is refused: no host has data or a backup of this cluster|Live: no advice is left)$/,
+    trace: /^member remove node2( @\d+; wipe node1; recover|; kill node1)$/,
+    why: 'The only voter is lost after the removal. Only the snapshot is left, which the removal and `recover` name.',
+  },
+  {
     scenario: /^replace-in-downgrade$/,
     finding: /^Honest: recover.* is refused: the database of .+ was written by etcd 3\.6/,
     why: 'The inventory has the older release already, and only `recover` reads the data. It names the edit.',
@@ -99,6 +120,11 @@ const excuses: Excuse[] = [
   },
 ]
 
-export function excuseFor(scenario: string, { check, message }: Finding): string | undefined {
-  return excuses.find((excuse) => excuse.scenario.test(scenario) && excuse.finding.test(`${check}: ${message}`))?.why
+export function excuseFor(scenario: string, { check, message, trace }: Finding): string | undefined {
+  return excuses.find(
+    (excuse) =>
+      excuse.scenario.test(scenario) &&
+      excuse.finding.test(`${check}: ${message}`) &&
+      (excuse.trace?.test(trace.join('; ')) ?? true),
+  )?.why
 }

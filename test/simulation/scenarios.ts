@@ -75,6 +75,11 @@ export const scenarios: Record<string, Scenario> = {
     commands: ['member replace node2'],
     faults: ['stop node1', 'stop node2', 'wipe node2', 'kill node2'],
   },
+  'remove-of-two': {
+    ...cluster({ nodes: 2, tls: 'off' }, 'put first'),
+    commands: ['member remove node2'],
+    faults: ['stop node1', 'stop node2', 'wipe node2', 'kill node2'],
+  },
   'grow-from-one': {
     ...cluster({ nodes: 3, members: 1, tls: 'off' }, 'enter node2', 'put first'),
     commands: ['member add node2 node3'],
