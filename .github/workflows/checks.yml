@@ -32,8 +32,10 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - name: Install what the tests of a local sshd and of wrong clocks need
-        run: sudo apt-get update && sudo apt-get install -y --no-install-recommends openssh-server libfaketime
+      - name: Install what the tests need for Debian's packages, wrong clocks and a local sshd
+        run: |
+          sudo apt-get update
+          sudo apt-get install -y --no-install-recommends debian-archive-keyring libfaketime openssh-server
       - run: npm test
       - run: npm run test:full -- --rest --only programs
 

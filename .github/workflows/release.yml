@@ -37,11 +37,14 @@ jobs:
           cache: false
       - name: Compare the tag with the version
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
+      - name: Install the keys of Debian's archive, from which the tests get rpm
+        run: sudo apt-get update && sudo apt-get install -y --no-install-recommends debian-archive-keyring
       - run: npm ci
       - run: npm run release:check
       - run: npm run package
       - name: Create a cluster with each package
-        run: npm run test:release -- packaging/installed
+        # With --shard, a skipped test fails the run.
+        run: npm run test:release -- packaging/installed --shard 1/1
       - uses: actions/upload-artifact@v4
         with:
           name: packages
