@@ -34,8 +34,10 @@ test('only locks that the cluster has until its end come back, and no client see
   const old = await leases()
   await hostOutput(
     'node2',
-    "systemd-run --quiet --unit reader sh -c 'while sleep 0.5; do etcdctl get /locks/released >>/var/tmp/seen 2>/dev/null; done'",
+    "systemd-run --quiet --unit reader sh -c 'while sleep 0.5; do etcdctl get /locks/ --prefix --keys-only; done >/var/tmp/seen 2>&1'",
   )
+  const readerOutput = (): Promise<string> => hostOutput('node2', 'cat /var/tmp/seen')
+  await expect.poll(readerOutput, { timeout: 30_000 }).toContain('/locks/held')
   let pid: number | undefined
   const onStart = (child: ChildProcess): void => void (pid = child.pid)
   const run = site.run([...replace, file], { killAtStep: 'run', signal: 'SIGSTOP', onStart, timeoutMs: 300_000 })
@@ -43,7 +45,10 @@ test('only locks that the cluster has until its end come back, and no client see
   await expect.poll(() => pid !== undefined && isStopped(pid), { timeout: 150_000 }).toBe(true)
   await hostOutput('node1', 'etcdctl del /locks/late').finally(() => pid && process.kill(pid, 'SIGCONT'))
   await expectEnd(run, 0, new RegExp(`${leftOut.source}[^]*further locks[^\\n]*/locks/late`))
-  expect(await hostOutput('node2', 'systemctl stop reader; cat /var/tmp/seen')).toBe('')
+  // Only the snapshot has /locks/data, so this key proves that the reader has reached the restored cluster.
+  await expect.poll(readerOutput, { timeout: 30_000 }).toContain('/locks/data')
+  await hostOutput('node2', 'systemctl stop reader')
+  expect(await readerOutput()).not.toContain('/locks/released')
   expect(await locks()).toEqual(['data', 'held'])
   await expectNewLease(old)
   await expectEqualVoters(three)
