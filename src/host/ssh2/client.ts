@@ -54,29 +54,43 @@ export async function openClient(
   let shownKey: Buffer | undefined
   const limit = deadline(options.timeoutMs, () => silent(name, target, options.timeoutMs, shownKey !== undefined))
   const signal = AbortSignal.any([options.signal, limit.signal])
+  const logInOn = async (socket: Duplex): Promise<SshClient | 'dropped'> => {
+    const { confirmHostKey: confirm, askPerson: ask, tries, past } = options
+    const ways = login(target, {
+      name,
+      keys,
+      reveal: (source) => limit.whileAsking(() => options.revealSecret(source)),
+      tries: { ...tries, turn: (...what) => limit.whileAsking(() => tries.turn(...what)) },
+      past: past.of(name, target),
+      askPerson: ask && ((question) => limit.whileAsking(() => ask(question))),
+    })
+    // Read known_hosts only now, because a ProxyCommand may have written it.
+    const check = await hostKeyCheck(
+      name,
+      target,
+      confirm && ((...shown) => limit.whileAsking(() => confirm(...shown))),
+      others,
+    )
+    signal.throwIfAborted()
+    // The handshake would wait forever for the events of a connection that has ended meanwhile.
+    if (socket.destroyed || socket.readableEnded) return 'dropped'
+    const verify = async (key: Buffer): Promise<void> => check.verify((shownKey = key))
+    return handshake(socket, target.user, { ...check, verify }, ways, name, where, signal)
+  }
   try {
     for (let attempt = 1; ; attempt++) {
       const { socket, stderr } = await reachHost(signal)
-      const { confirmHostKey: confirm, askPerson: ask, tries, past } = options
-      const ways = login(target, {
-        name,
-        keys,
-        reveal: (source) => limit.whileAsking(() => options.revealSecret(source)),
-        tries: { ...tries, turn: (...what) => limit.whileAsking(() => tries.turn(...what)) },
-        past: past.of(name, target),
-        askPerson: ask && ((question) => limit.whileAsking(() => ask(question))),
-      })
-      const check = await hostKeyCheck(
-        name,
-        target,
-        confirm && ((...shown) => limit.whileAsking(() => confirm(...shown))),
-        others,
-      )
-      if (signal.aborted) socket.destroy()
-      signal.throwIfAborted()
-      const verify = async (key: Buffer): Promise<void> => check.verify((shownKey = key))
-      const outcome = await handshake(socket, target.user, { ...check, verify }, ways, name, where, signal)
-      if (outcome !== 'dropped') return client(target, outcome, socket, shownKey)
+      // Without a listener, a reset before the handshake would end the process.
+      socket.on('error', () => {})
+      try {
+        const outcome = await logInOn(socket)
+        if (outcome !== 'dropped') return client(target, outcome, socket, shownKey)
+      } catch (error) {
+        // An open socket or a running ProxyCommand would keep the process from exiting.
+        socket.destroy()
+        throw error
+      }
+      socket.destroy()
       // sshd drops new connections at random during many simultaneous logins (MaxStartups)
       if (attempt === dropsTolerated) throw dropped(name, where, stderr?.())
       await sleep(attempt * 200 + Math.random() * 300, undefined, { signal })
