@@ -1,7 +1,7 @@
 // Takes the nodes from a group of an Ansible inventory. Copy this file into your Ansible project, set `source` and
 // `group`, and check the result with `etcd-deploy inventory`. Every controller needs `ansible-inventory` and that project.
 // To add, remove or move a member, edit Ansible's inventory yourself: commands only print the change.
-import { execFileSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 
 import { defineInventory, type NodeOptions } from 'etcd-deploy'
 
@@ -21,7 +21,8 @@ export default defineInventory({
 function readNodes(): Record<string, NodeOptions> {
   const nodes = new Map<string, NodeOptions>()
   for (const host of new Set(hostsOf(group))) {
-    // Running members must keep their names. If kubespray has numbered them (etcd1, etcd2), set etcd_member_name.
+    // Running members must keep their names. Set etcd_member_name if kubespray has numbered them (etcd1, etcd2), or if
+    // Autobase has named them after their machines.
     const name = variable(host, 'etcd_member_name') ?? host
     if (nodes.has(name)) throw new Error(`two hosts in ${source} are the member ${name}: correct etcd_member_name`)
     nodes.set(name, nodeOf(host))
@@ -33,8 +34,8 @@ function readNodes(): Record<string, NodeOptions> {
 function nodeOf(host: string): NodeOptions {
   const login = (key: string) => variable(host, `ansible_ssh_${key}`) ?? variable(host, `ansible_${key}`)
   const [sshHost, port, user] = [login('host') ?? host, login('port'), login('user')]
-  // As in kubespray, a member listens on `ip`. Behind NAT, the others reach it at `access_ip`.
-  const listen = variable(host, 'ip')
+  // A member listens on kubespray's `ip` or Autobase's `bind_address`. Behind NAT, the others reach it at `access_ip`.
+  const listen = variable(host, 'ip') ?? variable(host, 'etcd_bind_address') ?? variable(host, 'bind_address')
   const address = variable(host, 'access_ip') ?? listen ?? sshHost
   return {
     address,
@@ -62,17 +63,23 @@ type Listing = Record<string, { hosts?: string[]; children?: string[] }> & {
 }
 
 function readAnsible(): Listing {
-  const output = execFileSync('ansible-inventory', ['--inventory', source, '--list'], {
+  const { error, status, stdout, stderr } = spawnSync('ansible-inventory', ['--inventory', source, '--list'], {
     cwd: import.meta.dirname,
     // Otherwise Ansible only warns of a source that it cannot read, and leaves out its hosts.
     env: { ...process.env, ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED: 'true' },
     encoding: 'utf8',
     maxBuffer: Infinity,
-    stdio: 'pipe',
   })
+  if (error) throw new Error(`cannot run ansible-inventory (${error.message}): install the package ansible-core`)
+  if (status !== 0) {
+    const advice = /vault (secret|password)/i.test(stderr)
+      ? ' to decrypt a file: set ANSIBLE_VAULT_PASSWORD_FILE to a file with the password of the vault'
+      : ':'
+    throw new Error(`ansible-inventory failed${advice}\n${stderr.trim()}`)
+  }
   // Ansible wraps texts that are no templates, such as those from a cloud's API.
   return JSON.parse(
-    output,
+    stdout,
     (_, value: Record<string, unknown> | null) => value?.['__ansible_unsafe'] ?? value,
   ) as Listing
 }

@@ -1,4 +1,4 @@
-import { appendFileSync, existsSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
@@ -64,6 +64,19 @@ describe.runIf(isInstalled('python3'))("the example that reads Ansible's invento
   test('a text that Ansible marks as no template is a plain value', async () => {
     const site = await siteWith('etcd: { hosts: { a: { ip: !unsafe 10.0.0.1 } } }', 'hosts.yml')
     expect(await nodeValues(site)).toMatchObject({ a: { 'peer.address': '10.0.0.1' } })
+  })
+
+  test('an encrypted file needs ANSIBLE_VAULT_PASSWORD_FILE', async () => {
+    const site = await siteWith('[etcd]\na')
+    const [variables, password] = [join(site.folder, 'host_vars/a.yml'), join(site.folder, 'password')]
+    mkdirSync(join(site.folder, 'host_vars'))
+    writeFileSync(variables, 'bind_address: 10.0.0.1\n')
+    writeFileSync(password, 'sesame\n')
+    const encrypt = [join(venv, 'bin/ansible-vault'), 'encrypt', '--vault-password-file', password, variables]
+    await mustRun('env', ['LC_ALL=C.UTF-8', `ANSIBLE_HOME=${site.folder}`, ...encrypt])
+    expect(problemText(await site.run('inventory'))).toContain('set ANSIBLE_VAULT_PASSWORD_FILE')
+    Object.assign(site.env, { ANSIBLE_VAULT_PASSWORD_FILE: password })
+    expect(await nodeValues(site)).toMatchObject({ a: { 'peer.address': '10.0.0.1', 'ssh.host': 'a' } })
   })
 
   test.each([
