@@ -9,11 +9,12 @@ export function serviceLines(text: string): UnitLine[] {
   const lines: UnitLine[] = []
   let section = ''
   let begun = ''
-  for (const line of text.split('\n')) {
+  // The empty line ends a last line that has a backslash.
+  for (const line of [...text.replace(/^\uFEFF/, '').split(/\r\n|\n\r|[\r\n]/), '']) {
     if (/^\s*[#;]/.test(line)) continue
     const whole = begun + line
     begun = ''
-    if (whole.endsWith('\\')) {
+    if (line.replaceAll('\\\\', '').endsWith('\\')) {
       begun = `${whole.slice(0, -1)} `
       continue
     }
