@@ -6,11 +6,24 @@ also=$1
 same_file() { [ "$(stat -Lc '%d:%i' "$1" 2>/dev/null)" = "$(stat -Lc '%d:%i' "$2" 2>/dev/null)" ]; }
 encoded() { base64 -w 0 | { read -r text || :; [ -z "$text" ] || echo "$1 $text"; }; }
 lines_of() { tr '\0' '\n' 2>/dev/null <"$1" || :; }
+# Prints a YAML file with plain line ends and without quotes. Go's parser also reads CR, a byte-order mark and UTF-16.
+yaml_text() { { cat -- "$1" 2>/dev/null || :; echo; } | sed -E '1s/^(\xef\xbb\xbf|\xff\xfe|\xfe\xff)//; s/[\x00"\x27]//g; s/\r$//; s/\r/\n/g'; }
+# Prints the values of the keys that match an expression, in a file of YAML or JSON. A value may be in the line after its key.
+yaml_values() { # file, expression
+  yaml_text "$1" | sed -E 's/(^|[[:space:]]+)#.*//; s/[,{}]/\n/g' | sed -nE "
+    :key
+    s/^[[:space:]]*${2}[[:space:]]*:[[:space:]]*//I; T
+    /^([>|][-+]?)?[[:space:]]*\$/{n; /:([[:space:]]|\$)/b key;}
+    s/^[[:space:]]+|[[:space:]]+\$//g; /./p"
+}
+runs_etcd() { # manifest
+  yaml_text "$1" | grep -qaE '^[[:space:]]*(-[[:space:]]+)?(image:.*[/ ]etcd[:@]|etcd[[:space:]]*$|command:.*etcd)'
+}
 # Prints the values of the settings whose names end like this expression, from arguments, variables and the configuration file.
 values_of() {
   lines_of "$process/cmdline" | sed -nE "/^-[a-z-]*$1\$/{n;p;d;}; s/^-[a-z-]*$1=//p"
   environment | sed -nE "s/^ETCD_[A-Z_]*$(printf %s "$1" | tr 'a-z-' 'A-Z_')=//p"
-  [ -z "$config" ] || tr ',{}' '[\n*]' 2>/dev/null <"$config" | tr -d "\"'\r" | sed -nE "s/[[:space:]]+(#.*)?\$//; s/^[[:space:]]*[a-z-]*$1:[[:space:]]*//p"
+  [ -z "$config" ] || yaml_values "$config" "[a-z-]*$1"
 }
 absolute() { case $1 in /*) echo "$1" ;; *) echo "${cwd%/}/$1" ;; esac; }
 # The key of a CA lies beside the file itself, not beside a link to it. An absolute link of a container starts at its own root.
@@ -40,7 +53,7 @@ candidates() {
     echo "$holder"
   done
 }
-manifests=$(sed -n 's/^staticPodPath:[[:space:]]*//p' /var/lib/kubelet/config.yaml 2>/dev/null | tr -d '"'\''') || :
+manifests=$(yaml_values /var/lib/kubelet/config.yaml staticPodPath)
 
 for pid in $(candidates | sort -un); do
   process=/proc/$pid
@@ -128,7 +141,7 @@ for pid in $(candidates | sort -un); do
   for folder in /etc/kubernetes/manifests "$manifests"; do
     [ -n "$folder" ] && [ -d "$folder" ] || continue
     for file in "$folder"/*; do
-      if [ -f "$file" ] && grep -qE '^[[:space:]]*(-[[:space:]]+)?(image:.*[/"]etcd[:@]|"?etcd"?$|command:.*etcd)' "$file"; then
+      if [ -f "$file" ] && runs_etcd "$file"; then
         echo "manifest $file"; encoded pod <"$file"
       fi
     done

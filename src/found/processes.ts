@@ -102,7 +102,7 @@ function processOf(facts: readonly [string, string][]): FoundProcess {
   const all = (name: string): string[] => facts.flatMap(([key, value]) => (key === name ? [value] : []))
   const one = (name: string): string => all(name)[0] ?? ''
   const config = one('config')
-  const { limits, dependencies, actions, others } = readDirectives(all('directive'), one('after'))
+  const { limits, dependencies, actions, others } = readDirectives(all('directive'), one('after'), one('unit'))
   return {
     pid: one('process'),
     executable: one('executable').replace(/ \(deleted\)$/, ''),
@@ -124,7 +124,7 @@ function processOf(facts: readonly [string, string][]): FoundProcess {
     dependencies,
     directives: others,
     variables: all('variable'),
-    config: config === '' ? undefined : withoutUtf16(Buffer.from(config, 'base64')).toString(),
+    config: config === '' ? undefined : yamlText(config),
     configAgeS: all('config-age')
       .map(Number)
       .toSorted((a, b) => a - b)[0],
@@ -141,7 +141,7 @@ function processOf(facts: readonly [string, string][]): FoundProcess {
     isHidden: one('hidden') === 'yes',
     isEmbedded: one('embedded') === 'yes',
     ids: readLogIds(Buffer.from(one('log'), 'base64')),
-    pod: decoded(one('pod')),
+    pod: yamlText(one('pod')),
     surroundings: {
       related: all('related'),
       stops: [...new Set(all('stop'))],
@@ -185,4 +185,10 @@ function pathAndContent(value: string): { path: string; base64: string } {
 
 function decoded(base64: string): string {
   return Buffer.from(base64, 'base64').toString()
+}
+
+/** Go's parser of YAML also reads UTF-16, a byte-order mark, and CR as a line end. */
+function yamlText(base64: string): string {
+  const text = withoutUtf16(Buffer.from(base64, 'base64')).toString()
+  return text.replace(/^\uFEFF/, '').replaceAll(/\r\n?/g, '\n')
 }

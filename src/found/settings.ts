@@ -77,7 +77,9 @@ function onOrOff(value: string): string {
 }
 
 function fromEnvironment(lines: readonly string[]): { name: string; flag: string; value: string }[] {
-  return lines.flatMap((line) => {
+  // The files of a unit may set a variable again, also to an empty value.
+  const latest = new Map(lines.map((line) => [line.split('=', 1)[0], line]))
+  return [...latest.values()].flatMap((line) => {
     const [, name, value = ''] = /^(ETCD_\w+)=(.+)$/s.exec(line) ?? []
     if (name === undefined || name === 'ETCD_UNSUPPORTED_ARCH') return []
     const flag = name === name.toUpperCase() ? name.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-') : name

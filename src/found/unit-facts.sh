@@ -6,7 +6,6 @@ control_group_of() {
   if [ -e /sys/fs/cgroup/cgroup.controllers ]; then hierarchy=0:; else hierarchy='[0-9]*:name=systemd\|0:'; fi
   sed -n "s/^\($hierarchy\):\(.*\)\$/\2/p" "$1/cgroup" 2>/dev/null | head -n 1
 }
-property() { systemctl show "$1" -p "$2" 2>/dev/null | sed 's/^[^=]*=//'; }
 # The unit of a script that runs this etcd in a container of the same name, as kubespray does.
 wrapper_of() {
   name=$(lines_of "$process/environ" | sed -n 's/^ETCD_NAME=//p')
@@ -15,19 +14,13 @@ wrapper_of() {
     if [ "$name" ] && grep -qsE -- "--name[= ]$name( |\$)" "$script"; then echo "$unit"; return; fi
   done
 }
-# Prints the names of the files, their sections and their settings, without the values that may contain a password.
-directives() {
-  sed -E '\,^# /.*systemd/.*\.(service|conf)$,!{/^[[:space:]]*[#;]/d;}' | sed -E ':join; /\\$/{N; s/\\\n/ /; b join;}' | sed -nE '
-    s/^[[:space:]]+//; s/[[:space:]]+$//; s/^([A-Za-z0-9]+)[[:space:]]*=[[:space:]]*/\1=/
-    s/^(Exec[A-Za-z]*|[A-Za-z]*Environment|SetCredential[A-Za-z]*|StandardInput(Text|Data)|LogExtraFields)=.+/\1=set/
-    s/^(# |\[|[A-Z][A-Za-z0-9]*=)/directive &/p'
-}
 unit_facts() { # name of a unit, its control group
   echo "unit $1"
   systemctl show "$1" -p UnitFileState -p Type -p MainPID -p DynamicUser 2>/dev/null | sed 's/=/ /'
   fragment=$(property "$1" FragmentPath)
   [ ! -s "$fragment" ] || echo "FragmentPath $fragment"
-  systemctl cat "$1" 2>/dev/null | directives
+  # A drop-in for all services applies to our unit too.
+  unit_files "$1" | grep -v '/service\.d/' | directives | sed 's/^/directive /'
   # Another unit may order itself before this one.
   echo "after $(property "$1" After)"
   sed -z 's/=.*//; s/^/variable /' "$process/environ" 2>/dev/null | tr '\0' '\n'
@@ -59,8 +52,8 @@ tasks_in() {
 }
 # The variables that a unit would give to a new process.
 environment_of_unit() {
-  property "$1" Environment | tr ' ' '\n' | tr -d '"'
-  systemctl show "$1" -p EnvironmentFiles -p EnvironmentFile 2>/dev/null | sed 's/^[^=]*=//; s/ (ignore_errors=.*//' | while read -r file; do
-    sed -n "s/^[[:space:]]*\(ETCD_[A-Z0-9_]*=\)[\"']\{0,1\}\([^\"']*\).*/\1\2/p" "$file" 2>/dev/null || :
+  property "$1" Environment | grep -oE '"([^"\\]|\\.)*"|[^ ]+' | without_quotes
+  environment_files "$1" | while IFS='' read -r pattern; do
+    (IFS=''; for file in $pattern; do variables_in "$file"; done)
   done
 }

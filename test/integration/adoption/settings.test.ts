@@ -16,6 +16,13 @@ import { foundSite, type FoundSite } from './found-site.ts'
 
 const alone = ['--yes', '--allow-downtime', '--no-snapshot']
 const ssl = '/etc/etcd/ssl'
+const oddDropIns = {
+  'a-bom.conf': '\uFEFF[Unit]\nRequiresMountsFor=/var/lib\nConditionPathIsMountPoint=/missing\n',
+  'b from windows.conf':
+    '[Unit]\r\nWants=time-sync.target \\\r\n  nss-lookup.target\r\n[Service]\r\nEnvironment=ETCDCTL_A=1 \\\r\n  TOKEN=sesame\r\n',
+  'c-reset.conf': '[Unit]\nConditionPathExists=\n[Service]\nSlice=%p.slice\n',
+  'd-no-section.conf': 'Nice=7\n',
+}
 
 // A conversion mostly waits, so both groups run at once, on different hosts.
 describe('a converted member equals the found one', { concurrent: true, timeout: 400_000 }, () => {
@@ -87,11 +94,16 @@ describe('a converted member equals the found one', { concurrent: true, timeout:
       const tuned = '/etc/systemd/system/etcd.service.d'
       await hostOutput(
         host,
-        `mkdir ${tuned}; cat >${tuned}/tuned.conf; systemctl daemon-reload; systemctl restart etcd`,
+        `mkdir ${tuned}; cat >${tuned}/tuned.conf`,
         '[Service]\nMemoryMax=1G\nEnvironment=GOGC=50\nLogsDirectory=etcd\nEnvironment=ETCD_LOG_OUTPUTS=/var/log/etcd/member.log\n',
       )
-      const { answer } = await site.look()
-      expect(answer?.members[0]?.tuning).toEqual(['Environment=GOGC=50', 'MemoryMax=1G'])
+      for (const [name, text] of Object.entries(oddDropIns)) await hostOutput(host, `cat >'${tuned}/${name}'`, text)
+      await hostOutput(host, 'systemctl daemon-reload; systemctl restart etcd')
+      const { run, answer } = await site.look()
+      expect(answer?.members[0]?.tuning).toEqual(['Environment=GOGC=50', 'Slice=etcd.slice', 'MemoryMax=1G'])
+      for (const line of ['RequiresMountsFor=/var/lib', 'Wants=time-sync.target', 'Wants=nss-lookup.target'])
+        expect(site.inventory()).toContain(line)
+      expect(run.stdout + site.inventory()).not.toMatch(/sesame|ConditionPathIsMountPoint|Nice=/)
       const yes = ['--yes', '--allow-downtime']
       site.useBinaries({ file: 'missing.tar.gz' })
       expect((await site.run('adopt --convert', ...yes)).stdout).toMatch(/"error".*missing\.tar\.gz/)

@@ -42,3 +42,47 @@ test('reads the limits of a unit as systemd does', () => {
   const [found] = readProcesses(['process 7', ...limits.map((line) => `directive ${line}`)].join('\n'))
   expect(found?.tuning).toEqual(['IPAddressAllow=a', 'IPAddressAllow=b'])
 })
+
+test.each<[string[], string[], string?]>([
+  [['ConditionPathIsMountPoint=/a', 'AssertPathIsMountPoint=/b', 'ConditionHost='], ['AssertPathIsMountPoint=/b']],
+  [['AssertPathIsMountPoint=/a', 'AssertPathIsMountPoint=', 'AssertHost=b'], ['AssertHost=b']],
+  [['ConditionPathIsMountPoint=a'], []],
+  [
+    ['Requires=a.service', 'Requires=', 'BindTo=b.service', 'Conflicts=c.service', 'Conflicts='],
+    ['Requires=a.service', 'BindsTo=b.service', 'Conflicts=c.service'],
+  ],
+  [['Requires=a.service # the vpn', 'Wants=a.service,b.service c'], ['Requires=a.service']],
+  [['RequiresMountsFor="/a" b'], ['RequiresMountsFor=/a']],
+  [
+    ['LimitCORE=0', 'LimitCORE=', 'PrivateTmp=yes', 'PrivateTmp='],
+    ['LimitCORE=0', 'PrivateTmp=yes'],
+  ],
+  [['IOSchedulingPriority=0', 'IOSchedulingClass=', 'BindReadOnlyPaths=/a', 'BindPaths='], []],
+  [
+    ['AllowedCPUs=0', 'AllowedCPUs=1'],
+    ['AllowedCPUs=0', 'AllowedCPUs=1'],
+  ],
+  [['MemoryMax=50%', 'MemoryMax=2G # more', 'MemoryMax="3G"'], ['MemoryMax=50%']],
+  [['Slice=%p.slice', 'Slice=', 'Slice=other'], ['Slice=etcd.slice']],
+  [
+    ['Slice=%j.slice', 'Requires=vpn@%i.service', 'RequiresMountsFor=/%I', 'SyslogIdentifier=%N%%p'],
+    ['Slice=etcd.slice', 'Requires=vpn@a-b.service', 'RequiresMountsFor=/a/b', 'SyslogIdentifier=my-etcd@a-b%%p'],
+    'my-etcd@a-b.service',
+  ],
+])('systemd applies %j as %j', (lines, expected, unit = 'etcd.service') => {
+  const [found] = readProcesses(['process 7', `unit ${unit}`, ...lines.map((line) => `directive ${line}`)].join('\n'))
+  expect([found?.tuning, found?.dependencies, found?.directives].flat()).toEqual(expected)
+})
+
+test('a limit with an unresolved specifier is listed, but not kept', () => {
+  const [found] = readProcesses('process 7\nunit etcd.service\ndirective IPIngressFilterPath=%t/a')
+  expect(found).toMatchObject({ tuning: [], directives: ['IPIngressFilterPath=%t/a'] })
+})
+
+test.each([Buffer.from('\uFEFFa: 1\rb: 2\r'), Buffer.from('\uFEFFa: 1\r\nb: 2\r\n', 'utf16le')])(
+  'a configuration file and a manifest are decoded as by Go: %#',
+  (bytes) => {
+    const [found] = readProcesses(`process 7\nconfig ${bytes.toString('base64')}\npod ${bytes.toString('base64')}`)
+    expect(found).toMatchObject({ config: 'a: 1\nb: 2\n', pod: 'a: 1\nb: 2\n' })
+  },
+)

@@ -19,6 +19,7 @@ test.each<[string, Given, Record<string, string>]>([
     { arguments: ['--name', 'a'], environment: ['ETCD_NAME=b', 'ETCD_METRICS=basic'] },
     { name: 'a', metrics: 'basic' },
   ],
+  ['an empty value resets a variable', { environment: ['ETCD_NAME=a', 'ETCD_NAME='] }, {}],
   [
     'switches as kubespray writes them',
     { environment: ['ETCD_PEER_CLIENT_CERT_AUTH=True', 'ETCD_CLIENT_CERT_AUTH=False'] },

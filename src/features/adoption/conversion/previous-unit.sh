@@ -32,7 +32,7 @@ leave_placeholder() {
     StateDirectory= LogsDirectory= EnvironmentFile=
   if ! grep -qs '^ExecStop=' "$drop_in"; then
     # The commands that stop the previous etcd still need their variables.
-    write_drop_in "$@" "$(systemctl cat "$tool" | grep '^EnvironmentFile=')" && systemctl daemon-reload || return 1
+    write_drop_in "$@" "$(environment_files "$tool" | sed 's/%/%%/g; s/^/EnvironmentFile=-/')" && systemctl daemon-reload || return 1
     case $(systemctl show "$tool" -p ExecStart) in *path=/bin/true*) ;; *) echo "another drop-in overrides $drop_in" >&2; return 1 ;; esac
     systemctl restart --job-mode=ignore-dependencies "$tool" || return 1
   fi

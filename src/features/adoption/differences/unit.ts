@@ -13,7 +13,7 @@ export function unitDifferences(cluster: Cluster, node: Node, etcd: FoundEtcd): 
   const service = serviceLines(unitText(clusterOn(cluster, node), node, Infinity)).map(
     ({ key, value }) => `${key}=${value}`,
   )
-  const { dependencies, others } = readDirectives([...service, '[Unit]', ...dropIn.filter(isDependency)])
+  const { dependencies, others } = readDirectives([...service, ...dropIn.filter(isDependency)])
   const before = [...(etcd.dependencies ?? []), ...(etcd.directives ?? [])]
   const keys = new Set([...before, ...dependencies].map((line) => line.slice(0, line.indexOf('=') + 1)))
   const changed = [...keys].flatMap((key) => {

@@ -8,23 +8,10 @@ import { temporaryFolder } from '../../../unit/steps/local-script.ts'
 
 const source = (path: string): string => shellFile(import.meta.url, `../../../../src/${path}`)
 
-async function run(script: string, input = ''): Promise<string[]> {
+async function run(script: string): Promise<string[]> {
   const cwd = await temporaryFolder(onTestFinished)
-  return execFileSync('sh', ['-euc', script], { cwd, input, encoding: 'utf8' }).replaceAll(cwd, '').trim().split('\n')
+  return execFileSync('sh', ['-euc', script], { cwd, encoding: 'utf8' }).replaceAll(cwd, '').trim().split('\n')
 }
-
-test('all settings of a unit are read, without the values that may be secret', async () => {
-  const unit =
-    '# /etc/systemd/system/etcd.service\n[Unit]\n# note \\\n After = a \\\nb\n[Service]\nEnvironment=A=secret\nExecReload=/bin/a \\\n;note\nB=secret\n'
-  expect(await run(`${source('found/unit-facts.sh')}\ndirectives | cut -d ' ' -f 2-`, unit)).toEqual([
-    '# /etc/systemd/system/etcd.service',
-    '[Unit]',
-    'After=a  b',
-    '[Service]',
-    'Environment=set',
-    'ExecReload=set',
-  ])
-})
 
 test('keys are also searched beside each target of a link', async () => {
   const [functions] = source('found/find-etcd.sh').split('\nmanifests=')

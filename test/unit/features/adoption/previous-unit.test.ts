@@ -17,7 +17,7 @@ function rows({ differences }: ReturnType<typeof compared>): string[] {
 }
 
 test('dependencies reach the section [Unit] of the new unit, from which adopt can read them back', async () => {
-  const lines = ['[Unit]', 'After=network.target vpn.service', 'Requires=vpn.service', '[Service]', 'Nice=1']
+  const lines = ['After=network.target vpn.service', 'Requires=vpn.service', 'Nice=1']
   const result = compared(await withUnit(1, lines, ['after systemd-journald.socket basic.target disk.service']))
   const { cluster } = result
   const node = cluster.nodes[0] ?? expect.fail()
@@ -28,7 +28,7 @@ test('dependencies reach the section [Unit] of the new unit, from which adopt ca
 })
 
 test('the dependency of one member starts no unit on the other hosts', async () => {
-  const one = await withUnit(1, ['[Unit]', 'After=vpn.service', 'Wants=vpn.service'])
+  const one = await withUnit(1, ['After=vpn.service', 'Wants=vpn.service'])
   expect(rows(compared(one, await withUnit(2, [])))).toEqual([
     's1 Wants= of the unit: vpn.service > not set',
     's2 After= of the unit: not set > vpn.service',
@@ -38,10 +38,9 @@ test('the dependency of one member starts no unit on the other hosts', async () 
 test.each([
   [['Restart=no', 'Restart=always'], ['Restart= of the unit: always > on-failure']],
   [['OfANewSystemd=7'], ['OfANewSystemd= of the unit: 7 > not set']],
-  [['[Unit]', 'Requires=vpn@%i.service'], ['Requires= of the unit: vpn@%i.service > not set']],
-  [['[Unit]', 'ConditionHost=a', 'ConditionHost=b'], ['ConditionHost= of the unit: a b > not set']],
+  [['Requires=vpn@%i.service'], ['Requires= of the unit: vpn@%i.service > not set']],
+  [['ConditionHost=a', 'ConditionHost=b'], ['ConditionHost= of the unit: a b > not set']],
   [['RestartSec=5s', 'PrivateTmp=true', 'ExecStart=set', 'BindPaths=/a', 'BindPaths='], []],
-  [['# /usr/lib/systemd/system/service.d/all.conf', '[Service]', 'TimeoutStopFailureMode=abort'], []],
 ])('the lines %j differ by %j', async (lines, expected) => {
   expect(rows(compared(await withUnit(1, lines)))).toEqual(expected.map((row) => `s1 ${row}`))
 })
@@ -52,7 +51,7 @@ test('variables that are not kept are listed by their names', async () => {
 })
 
 test('a member that leaves its container no longer needs Docker', async () => {
-  const member = await withUnit(1, ['[Unit]', 'Requires=docker.service'], [], { root: '/proc/7/root' })
+  const member = await withUnit(1, ['Requires=docker.service'], [], { root: '/proc/7/root' })
   expect(rows(compared(member))).toContain('s1 Requires= of the unit: docker.service > not set')
 })
 
