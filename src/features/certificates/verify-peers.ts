@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream'
-import { checkServerIdentity, type TLSSocket } from 'node:tls'
+import type { TLSSocket } from 'node:tls'
 
 import pLimit from 'p-limit'
 
@@ -9,6 +9,8 @@ import type { Host } from '#host/host.ts'
 import type { Node } from '#inventory/model.ts'
 import type { ObserveContext } from '#observe/hosts.ts'
 import { shakeHands } from '#observe/network/tls-handshake.ts'
+import { namesHost } from '#pki/names-host.ts'
+import type { Sans } from '#pki/sans.ts'
 import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import { askVersion } from './ask-version.ts'
 
@@ -78,8 +80,9 @@ async function shakeHandsAsPeer(
   try {
     // Members trust an imported issuing CA without its root, too.
     const trust = { host: peer.address, ca: trusted, allowPartialTrustChain: true }
-    const { secure } = await shakeHands(socket, leaf, signal, trust)
-    refuseInvalid(secure, peer.address)
+    const { secure, certificate } = await shakeHands(socket, leaf, signal, trust)
+    refuseUntrusted(secure)
+    refuseOtherNames(certificate, peer.address)
     const status = await askVersion(secure, signal)
     if (status !== 200) throw new Error(`/version answered with status ${status}`)
   } finally {
@@ -88,14 +91,17 @@ async function shakeHandsAsPeer(
 }
 
 /** Ignores errors about the validity period: the controller's clock may be wrong, and members use their own. */
-function refuseInvalid(secure: TLSSocket, address: string): void {
-  if (secure.authorized) return
+function refuseUntrusted(secure: TLSSocket): void {
   // In spite of its type, this is a string.
   const problem = String(secure.authorizationError)
-  // Node.js compares the names only if it finds no other error, so compare them here.
-  if (!ofTimeOrNames.has(problem)) throw new Error(problem)
-  const wrongName = checkServerIdentity(address, secure.getPeerCertificate())
-  if (wrongName !== undefined) throw wrongName
+  if (!secure.authorized && !ofTimeOrNames.has(problem)) throw new Error(problem)
+}
+
+/** Node.js compares the names only if it finds no other error, and some of its releases match no IPv6 address. */
+function refuseOtherNames(names: Sans, address: string): void {
+  if (namesHost(names, address)) return
+  const listed = [...names.dnsNames, ...names.ipAddresses].join(', ')
+  throw new Error(`its certificate is valid for ${listed || 'no name'}, not for ${address}`)
 }
 
 const ofTimeOrNames = new Set(['CERT_NOT_YET_VALID', 'CERT_HAS_EXPIRED', 'ERR_TLS_CERT_ALTNAME_INVALID'])

@@ -59,7 +59,6 @@ export async function shakeHands(
     secure.destroy()
     throw error
   }
-  // After a call of `getPeerX509Certificate`, `checkServerIdentity` would find no names in the certificate.
   const { raw } = secure.getPeerCertificate() as Partial<PeerCertificate>
   if (raw === undefined) throw new Error('no certificate was served')
   return { secure, certificate: readCertificate(raw) }

@@ -13,37 +13,44 @@ import { madePki, site } from './certs/run.ts'
 
 const dayMs = 86_400_000
 
-test.each<[string, { name?: string; validFromDays?: number }, string | undefined]>([
+test.each<[string, { address?: string; name?: string; validFromDays?: number }, string | undefined]>([
   ['succeeds', {}, undefined],
+  ['succeeds with an IPv6 address', { address: 'fd00::11' }, undefined],
+  ['succeeds with a DNS name', { address: 'etcd1.example.com' }, undefined],
+  ['succeeds with a wildcard', { address: 'etcd1.example.com', name: '*.example.com' }, undefined],
+  ['fails with another IPv6 address', { address: 'fd00::11', name: 'fd00::12' }, 'fd00::12, not for fd00::11'],
   ['succeeds if the certificate is not valid yet by the clock of the controller', { validFromDays: 40 }, undefined],
-  ['fails with the missing name', { name: '10.9.9.9' }, "IP: 127.0.0.1 is not in the cert's list: 10.9.9.9"],
+  ['fails with the missing name', { name: '10.9.9.9' }, '10.9.9.9, not for 127.0.0.1'],
   [
     'fails with the missing name also if the certificate is not valid yet',
     { name: '10.9.9.9', validFromDays: 40 },
-    "127.0.0.1 is not in the cert's list",
+    '10.9.9.9, not for 127.0.0.1',
   ],
-])('the test of a peer certificate %s', async (_, { name = '127.0.0.1', validFromDays = 0 }, expected) => {
-  const store = await madePki(site())
-  const notBefore = new Date(Date.now() + validFromDays * dayMs)
-  const request = { ...leafRequest({ kind: 'peer', notBefore, ...sansOf([name]) }), name: 'node1' }
-  const [leaf] = await store.issue([request, { ...request, name: 'node2' }])
-  const server = createServer({ cert: leaf?.certificate.pem, key: leaf?.key.reveal() }, (_request, answer) =>
-    answer.end(),
-  )
-  server.listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  onTestFinished(() => void server.close())
+])(
+  'the test of a peer certificate %s',
+  async (_, { address = '127.0.0.1', name = address, validFromDays = 0 }, expected) => {
+    const store = await madePki(site())
+    const notBefore = new Date(Date.now() + validFromDays * dayMs)
+    const request = { ...leafRequest({ kind: 'peer', notBefore, ...sansOf([name]) }), name: 'node1' }
+    const [leaf] = await store.issue([request, { ...request, name: 'node2' }])
+    const server = createServer({ cert: leaf?.certificate.pem, key: leaf?.key.reveal() }, (_request, answer) =>
+      answer.end(),
+    )
+    server.listen(0, '127.0.0.1')
+    await once(server, 'listening')
+    onTestFinished(() => void server.close())
 
-  const { port } = server.address() as AddressInfo
-  const dial = async () => connect(port, '127.0.0.1')
-  const connection = { kind: 'connected', host: { dial } as unknown as Host } as Connection
-  const of = cluster({ tls: { mode: 'mutual' } })
-  const nodes = of.nodes.slice(0, 2).map((node) => ({ ...node, peer: { ...node.peer, address: '127.0.0.1' } }))
-  const connections = new Map(nodes.map((node) => [node.name, connection]))
-  const { proved, failed } = await provePeers(
-    { cluster: { ...of, nodes }, connections, signal: AbortSignal.timeout(9000) },
-    store,
-  )
-  expect(proved).toBe(expected === undefined ? 2 : 0)
-  for (const { answered } of failed) expect(answered).toContain(expected)
-})
+    const { port } = server.address() as AddressInfo
+    const dial = async () => connect(port, '127.0.0.1')
+    const connection = { kind: 'connected', host: { dial } as unknown as Host } as Connection
+    const of = cluster({ tls: { mode: 'mutual' } })
+    const nodes = of.nodes.slice(0, 2).map((node) => ({ ...node, peer: { ...node.peer, address } }))
+    const connections = new Map(nodes.map((node) => [node.name, connection]))
+    const { proved, failed } = await provePeers(
+      { cluster: { ...of, nodes }, connections, signal: AbortSignal.timeout(9000) },
+      store,
+    )
+    expect(proved).toBe(expected === undefined ? 2 : 0)
+    for (const { answered } of failed) expect(answered).toContain(expected)
+  },
+)
