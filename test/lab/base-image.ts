@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
-import { debianMirror, debianMissing, debianProxy } from './debian.ts'
+import { debianMirror, debianMissing, debianProxy, hasUpdates } from './debian.ts'
 import { folders } from './folders.ts'
 import { LabError, mustRun, run } from './process.ts'
+import { ownApt } from './releases/apt.ts'
 import { architecture } from './releases/versions.ts'
 import { suites, type Suite } from './suites.ts'
 import { needProgram, rootTarball } from './systems/root-tarball.ts'
@@ -17,9 +18,15 @@ import { needProgram, rootTarball } from './systems/root-tarball.ts'
 const own = ['systemd', 'systemd-sysv', 'dbus', 'openssh-server', 'iproute2', 'sudo', 'iptables', 'procps']
 export const packages = [...own, ...(process.env['LAB_PACKAGES']?.split(' ') ?? [])]
 
-const contents = createHash('sha256').update(packages.join(' ')).digest('hex').slice(0, 8)
+/** Docker's images of Debian forbid packages to start their services. */
+const policy = { path: 'usr/sbin/policy-rc.d', text: '#!/bin/sh\nexit 101\n' }
 
-/** Returns Debian's image if the engine has it or can pull it. Otherwise debootstrap creates a base image from Debian's packages. */
+const contents = createHash('sha256')
+  .update([...packages, policy.path].join(' '))
+  .digest('hex')
+  .slice(0, 8)
+
+/** Returns Debian's image if the engine has it or can pull it. Otherwise debootstrap creates a base image that is like it. */
 export async function baseImage(suite: Suite, say: (line: string) => void): Promise<string> {
   const wanted = suites[suite]
   const ownBase = `etcd-deploy-lab-base:${suite}-${contents}`
@@ -62,11 +69,40 @@ async function debootstrap(suite: Suite, tarball: string, mirror: string): Promi
     const args = ['--variant=minbase', `--include=${packages.join(',')}`, suite, made, mirror]
     const proxy = await debianProxy()
     await mustRun('debootstrap', args, { timeoutMs: 600_000, ...(proxy ? { env: { http_proxy: proxy } } : {}) })
-    await rm(join(made, 'var/cache/apt/archives'), { recursive: true, force: true })
+    await writeFile(join(made, policy.path), policy.text, { mode: 0o755 })
+    await rm(join(made, archives), { recursive: true, force: true })
+    if (hasUpdates(suite)) await installUpdates(suite, made, join(folder, 'apt'))
     // `docker import` has created empty images when it read from a pipe.
     await mustRun('tar', ['-C', made, '-cf', join(folder, 'base.tar'), '.'])
     await rename(join(folder, 'base.tar'), tarball)
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
+}
+
+const archives = 'var/cache/apt/archives'
+
+/** debootstrap knows only one source. Only this machine's apt may reach the mirror, so it downloads the updates. */
+async function installUpdates(suite: Suite, root: string, scratch: string): Promise<void> {
+  await mkdir(join(root, archives, 'partial'), { recursive: true })
+  const places = [`Dir::State::status=${root}/var/lib/dpkg/status`, `Dir::Cache::archives=${join(root, archives)}`]
+  const apt = [...(await ownApt(suite, scratch)), ...places.flatMap((place) => ['-o', place])]
+  for (const words of [['update'], ['dist-upgrade', '-y', '--download-only', '--no-install-recommends']])
+    await mustRun('apt-get', [...apt, ...words], { timeoutMs: 300_000 })
+  const files = (await readdir(join(root, archives))).filter((name) => name.endsWith('.deb'))
+  const install = [
+    'apt-get',
+    'install',
+    '-y',
+    '-o',
+    'Dpkg::Options::=--force-unsafe-io',
+    '-o',
+    'Dir::Etc::sourcelist=/dev/null',
+  ]
+  if (files.length > 0)
+    await mustRun('chroot', [root, ...install, ...files.map((name) => join('/', archives, name))], {
+      env: { DEBIAN_FRONTEND: 'noninteractive' },
+      timeoutMs: 300_000,
+    })
+  await rm(join(root, archives), { recursive: true })
 }

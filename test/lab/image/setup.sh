@@ -14,6 +14,9 @@ for user in root deploy ops; do
   install -m 0600 -o "$user" -g "$user" authorized_keys "$home/.ssh/authorized_keys"
 done
 
+# Docker's images forbid packages to start their services, but real hosts do not.
+rm -f /usr/sbin/policy-rc.d
+
 # Every host gets its own keys at boot.
 rm -f /etc/ssh/ssh_host_* ops-password authorized_keys Dockerfile
 : >/etc/machine-id
