@@ -1,4 +1,6 @@
-import { createSecureContext, getCACertificates } from 'node:tls'
+import { X509Certificate } from 'node:crypto'
+import { isIPv6 } from 'node:net'
+import { checkServerIdentity, createSecureContext, getCACertificates, type PeerCertificate } from 'node:tls'
 
 import type { Dispatcher } from 'undici'
 
@@ -12,7 +14,7 @@ export interface Dispatchers {
 
 export async function openDispatchers(connectTimeout: number): Promise<Dispatchers> {
   const { Agent, ProxyAgent, Socks5ProxyAgent } = await import('undici')
-  const trusted = { secureContext: createSecureContext({ ca: trustedCas() }) }
+  const trusted = { secureContext: createSecureContext({ ca: trustedCas() }), checkServerIdentity: checkName }
   const opened = new Map<string | undefined, Dispatcher>()
 
   function open(proxy: URL | undefined): Dispatcher {
@@ -37,4 +39,10 @@ export async function openDispatchers(connectTimeout: number): Promise<Dispatche
 /** Adds the machine's trust store, which may contain a company's own CA. Node.js does not read it by default. */
 function trustedCas(): string[] {
   return [...new Set([...getCACertificates('default'), ...getCACertificates('system')])]
+}
+
+/** Some releases of Node.js match no IPv6 address. */
+function checkName(host: string, certificate: PeerCertificate): Error | undefined {
+  const hasAddress = isIPv6(host) && new X509Certificate(certificate.raw).checkIP(host) !== undefined
+  return hasAddress ? undefined : checkServerIdentity(host, certificate)
 }

@@ -10,6 +10,7 @@ import { text } from 'node:stream/consumers'
 
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 
+import { placeText } from '#base/place-text.ts'
 import type { KeyPair } from '#pki/ca.ts'
 import { makeLeaf } from '#pki/leaf.ts'
 import { sansOf } from '#pki/sans.ts'
@@ -25,19 +26,19 @@ beforeAll(async () => {
     leafRequest({
       kind: 'server',
       notBefore: new Date(Date.now() - 86_400_000),
-      ...sansOf(['127.0.0.1', 'mirror.invalid']),
+      ...sansOf(['127.0.0.1', '::1', 'mirror.invalid']),
     }),
   )
 })
 
 /** A mirror with a certificate of the company's own CA. */
-async function mirror(): Promise<string> {
-  const server = createServer({ cert: leaf.certificate.pem, key: leaf.key.reveal() }, (_, response) =>
+async function mirror(address = '127.0.0.1', { certificate, key } = leaf): Promise<string> {
+  const server = createServer({ cert: certificate.pem, key: key.reveal() }, (_, response) =>
     response.end('sums'),
-  ).listen(0, '127.0.0.1')
+  ).listen(0, address)
   await once(server, 'listening')
   onTestFinished(() => void server.close())
-  return `https://127.0.0.1:${(server.address() as AddressInfo).port}/SHA256SUMS`
+  return `https://${placeText(server.address() as AddressInfo)}/SHA256SUMS`
 }
 
 /** Downloads in a new process with these variables, because Node.js reads them only at its start. */
@@ -69,6 +70,14 @@ describe("a company's own CA", () => {
   test('leads to an error that explains how to trust it, if it is unknown', async () => {
     expect(await fetched(await mirror(), {})).toMatch(/NODE_EXTRA_CA_CERTS/)
   })
+})
+
+test('a mirror at an IPv6 address needs that address in its certificate', async () => {
+  const env = { SSL_CERT_FILE: await caFile() }
+  expect(await fetched(await mirror('::1'), env)).toBe('sums')
+  const notBefore = new Date(Date.now() - 86_400_000)
+  const other = await makeLeaf(ca, leafRequest({ kind: 'server', notBefore, ...sansOf(['fd00::1']) }))
+  expect(await fetched(await mirror('::1', other), env)).toMatch(/does not match/)
 })
 
 test('downloads use a tunnel through HTTPS_PROXY, except to loopback', async () => {
