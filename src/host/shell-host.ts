@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
 
+import { placeText } from '#base/place-text.ts'
 import type { Connected } from './connected.ts'
 import type { Host } from './host.ts'
 import { readingShell, type Escalation } from './shell/command.ts'
@@ -36,7 +37,7 @@ export function shellHost(
 ): Host {
   const shell: Shell = {
     host: name,
-    target: `${target.user}@${target.host}:${target.port}`,
+    target: `${target.user}@${placeText({ address: target.host, port: target.port })}`,
     cost: { commands: 0, bytesSent: 0, bytesReceived: 0 },
     usesSudo: escalation.kind !== 'none',
     async launch(attempt, limit, beside) {

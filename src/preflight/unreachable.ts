@@ -1,4 +1,5 @@
 import { DeployError, exitCode } from '#base/errors.ts'
+import { placeText } from '#base/place-text.ts'
 import { errorOn, type Problem } from '#engine/problem.ts'
 import type { Node } from '#inventory/model.ts'
 import type { ObservedState } from '#observe/state.ts'
@@ -17,7 +18,7 @@ export function unreachableProblems(
   const atLeast = forming ? exitCode.refused : exitCode.failed
   const error = found?.error
   if (!(error instanceof DeployError)) {
-    const tried = `connect to ${ssh.user}@${ssh.host}:${ssh.port}`
+    const tried = `connect to ${ssh.user}@${placeText({ address: ssh.host, port: ssh.port })}`
     const answered = error?.message ?? ''
     return [
       errorOn(name, {

@@ -1,3 +1,4 @@
+import { placeText } from '#base/place-text.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Cluster, Endpoints } from '#inventory/model.ts'
 import { sameEndpoints } from '#inventory/move.ts'
@@ -88,6 +89,6 @@ function movesOf(cluster: Cluster, operation: OperationRecord, observed: Observe
   return members === undefined && !isRecovery ? withoutMemberList(operation) : nothingChanged
 }
 
-function peerHost({ peer: { address, port } }: Endpoints): string {
-  return new URL(`http://${address.includes(':') ? `[${address}]` : address}:${port}`).host
+function peerHost({ peer }: Endpoints): string {
+  return new URL(`http://${placeText(peer)}`).host
 }

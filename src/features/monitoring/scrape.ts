@@ -1,6 +1,7 @@
+import { placeText } from '#base/place-text.ts'
 import { placeIn } from '#etcd/reported-url.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
-import { outsideClientUrls, isLoopbackHost, isWildcard, placeText } from '#inventory/network/urls.ts'
+import { outsideClientUrls, isLoopbackHost, isWildcard } from '#inventory/network/urls.ts'
 
 export interface Target {
   member: string

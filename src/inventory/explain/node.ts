@@ -1,3 +1,4 @@
+import { placeText } from '#base/place-text.ts'
 import type { Node, SshKey, SshTarget } from '../model.ts'
 import type { Path } from '../schema-keys.ts'
 import { explained, plainValues, secretText, values, type Explained } from './entry.ts'
@@ -70,7 +71,7 @@ function defaultOrigin({ config, agent }: SshTarget, key: string): Origin {
 }
 
 function hop({ user, host, port }: SshTarget): string {
-  return `${user}@${host.includes(':') ? `[${host}]` : host}:${port}`
+  return `${user}@${placeText({ address: host, port })}`
 }
 
 function sudoText({ sudo }: SshTarget): string | boolean {

@@ -1,15 +1,9 @@
-import { isIPv6 } from 'node:net'
-
+import { placeText } from '#base/place-text.ts'
 import type { ClientEndpoint, Cluster, Endpoints, Node } from '../model.ts'
 
 /** URLs need brackets around IPv6 addresses: `https://[fd00::1]:2379`. */
 function url(scheme: 'http' | 'https', address: string, port: number): string {
   return `${scheme}://${placeText({ address, port })}`
-}
-
-/** `address:port`, with brackets for IPv6. */
-export function placeText({ address, port }: { address: string; port: number }): string {
-  return `${isIPv6(address) ? `[${address}]` : address}:${port}`
 }
 
 export function peerUrl(cluster: Cluster, node: Node): string {

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 
+import { placeText } from '#base/place-text.ts'
 import type { Inventory, MachineOptions } from '../define.ts'
 import { parseJump } from '../jump-text.ts'
 import type { InventoryProblem } from '../mistakes/describe.ts'
@@ -9,7 +10,7 @@ import { defaultPaths, pathOptions } from '../paths/path-presets.ts'
 
 /** The name of an entry of `deliver.to` in messages. All entries with one name share a connection. */
 export function machineName({ user, host = '', port }: Partly<MachineOptions>): string {
-  const place = port === undefined ? host : `${host.includes(':') ? `[${host}]` : host}:${port}`
+  const place = port === undefined ? host : placeText({ address: host, port })
   return user === undefined ? place : `${user}@${place}`
 }
 

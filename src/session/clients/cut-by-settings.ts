@@ -1,7 +1,8 @@
+import { placeText } from '#base/place-text.ts'
 import { suggest } from '#base/suggest.ts'
 import type { NodeName } from '#inventory/model.ts'
 import { socketsIn, type Socket } from '#inventory/network/listening.ts'
-import { isWildcard, placeText } from '#inventory/network/urls.ts'
+import { isWildcard } from '#inventory/network/urls.ts'
 import type { ClientConnection } from '#observe/clients/parse.ts'
 import type { Cut } from './cut.ts'
 

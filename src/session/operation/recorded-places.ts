@@ -1,5 +1,6 @@
 import * as z from 'zod'
 
+import { placeText } from '#base/place-text.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Cluster, NodeName, SshTarget, Endpoints } from '#inventory/model.ts'
 import { placesOf, type Move } from '#inventory/move.ts'
@@ -39,8 +40,8 @@ export function placeDiffers(cluster: Cluster, name: string, ...places: readonly
   const isKnown = (kind: 'peer' | 'client'): boolean =>
     places.some((place) => place[kind].address === node[kind].address && place[kind].port === node[kind].port)
   if (isKnown('peer') && isKnown('client')) return []
-  const known = [...new Set(places.map(placeText))].join(' or ')
-  return [`the record has ${name} at ${known}, the inventory at ${placeText(node)}`]
+  const known = [...new Set(places.map(placesText))].join(' or ')
+  return [`the record has ${name} at ${known}, the inventory at ${placesText(node)}`]
 }
 
 /** Reports a recorded member that has another name in the inventory. */
@@ -50,7 +51,7 @@ export function ownerDiffers(cluster: Cluster, name: string, id: string, observe
     .map((node) => `the record has member ${id} as ${name}, but the inventory has it as ${node.name}`)
 }
 
-function placeText({ peer, client }: Endpoints): string {
-  const places = [`${peer.address}:${peer.port}`, `${client.address}:${client.port}`]
+function placesText({ peer, client }: Endpoints): string {
+  const places = [peer, client].map((each) => placeText(each))
   return peer.address === client.address ? `${peer.address} (ports ${peer.port}, ${client.port})` : places.join(' and ')
 }

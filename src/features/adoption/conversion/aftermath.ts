@@ -1,4 +1,5 @@
 import { manual } from '#base/manual.ts'
+import { placeText } from '#base/place-text.ts'
 import { suggest } from '#base/suggest.ts'
 import { starterText } from '#etcd/found-member.ts'
 import { caKeyOf } from '#found/access.ts'
@@ -130,7 +131,7 @@ function dangers(
 /** The part of kubeadm's ClusterConfiguration that describes an etcd which kubeadm does not manage. */
 function kubeadmConfig({ nodes, tls }: Cluster): string {
   const scheme = tls.mode === 'off' ? 'http' : 'https'
-  const urls = nodes.map(({ client }) => `      - ${scheme}://${client.address}:${client.port}\n`)
+  const urls = nodes.map(({ client }) => `      - ${scheme}://${placeText(client)}\n`)
   return `etcd:
   external:
     endpoints:

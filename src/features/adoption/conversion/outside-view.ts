@@ -1,10 +1,11 @@
+import { placeText } from '#base/place-text.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { textFile, type DesiredFile } from '#desired/file.ts'
 import type { FoundMember } from '#etcd/found-member.ts'
 import { placeIn } from '#etcd/reported-url.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { canonicalAddress } from '#inventory/network/address.ts'
-import { isWildcard, listenClientUrls, listenPeerUrls, placeText } from '#inventory/network/urls.ts'
+import { isWildcard, listenClientUrls, listenPeerUrls } from '#inventory/network/urls.ts'
 import type { ReachedHost } from '#observe/state.ts'
 
 /** Something that the host saw before a conversion, and no longer sees after it. */

@@ -1,11 +1,11 @@
 import { durationMs } from '#base/duration.ts'
+import { placeText } from '#base/place-text.ts'
 import { placeIn } from '#etcd/reported-url.ts'
 import { defaultOf, flagIn } from '#etcd/settings/flag-defaults.ts'
 import { demandsCertificate, type Port } from '#found/admission.ts'
 import { clientCommonNames } from '#found/config-file.ts'
 import type { FoundSettings } from '#found/settings.ts'
 import { socketsIn } from '#inventory/network/listening.ts'
-import { placeText } from '#inventory/network/urls.ts'
 import type { Certificate } from '#pki/certificate.ts'
 import { isNetworkFilter } from '../inventory/service-of.ts'
 
