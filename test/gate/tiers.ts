@@ -6,7 +6,7 @@ import { runsAlone } from './schedule.ts'
 import { hashOfFiles } from './where-run.ts'
 
 /** `npm test` runs this file, which uses each command once. It needs only these hosts and releases. */
-export const everyCommand = { file: pathOf('every-command'), hosts: 3, releases: ['3.6.18', '3.7.5'] }
+export const everyCommand = { file: pathOf('matrix/brief'), hosts: 3, releases: ['3.6.18', '3.7.5'] }
 
 export interface LabTest extends Test {
   file: string
@@ -17,9 +17,15 @@ export function labTests(tier: string, files: readonly string[]): LabTest[] {
   return files.map((file) => ({
     id: labTestId(tier, file),
     file,
-    fileHash: hashOfFiles([file]),
+    fileHash: hashOfFiles(ownFiles(file)),
     isAlone: runsAlone(file),
   }))
+}
+
+/** The file of a cell has only its number, so the scenario and the table count as its own. */
+function ownFiles(file: string): string[] {
+  if (!file.includes('/matrix/')) return [file]
+  return [file, ...globSync('test/integration/matrix/**/*.ts', { exclude: ['**/*.test.ts'] })]
 }
 
 export function labTestId(tier: string, file: string): string {
@@ -55,10 +61,8 @@ const ofSystemd = [
 export const otherSuites = {
   bullseye: ofSystemd.map(pathOf),
   trixie: [...ofSystemd, 'upgrade/upgrade'].map(pathOf),
-  // Beside each command: the sudo password, the lock, and the retention of backups.
-  uutils: ['systems/ubuntu-userland.release', 'every-command', 'cluster/secrets', 'host/lock', 'backups/backup'].map(
-    pathOf,
-  ),
+  // The matrix has each command with the uutils. These add the secrecy of the sudo password, the lock, and the retention of backups.
+  uutils: ['cluster/secrets', 'host/lock', 'backups/backup'].map(pathOf),
 }
 
 const parsed = new Map<string, Import[]>()

@@ -16,7 +16,7 @@ export async function engineAnswers(): Promise<boolean> {
 export async function compose(args: string[], image?: string, more: string[] = []): Promise<string> {
   const program = composeProgram()
   if (program === undefined) throw new LabError('docker compose (or docker-compose) is missing: install it')
-  const files = ['docker-compose.test.yml', ...(await cgroupFiles(currentSuite())), ...more]
+  const files = [...new Set(['docker-compose.test.yml', ...(await cgroupFiles(currentSuite())), ...more])]
   const { LAB_DISK } = process.env
   if (LAB_DISK) files.push('test/lab/disk.yml')
   const [name = '', ...first] = program

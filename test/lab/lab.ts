@@ -66,15 +66,22 @@ export async function labUp({
 
 /**
  * Creates these hosts again, or all existing ones. This also deletes the demo's pki/. With `onDisks`, their files are on loop devices, so
- * that `cutPower` loses what was not synced.
+ * that `cutPower` loses what was not synced. With `suite`, these hosts have another system until they are created again.
  */
-export async function labReset(names?: HostName[], { onDisks = false } = {}): Promise<HostName[]> {
+export async function labReset(
+  names?: HostName[],
+  { onDisks = false, suite = currentSuite() } = {},
+): Promise<HostName[]> {
   ensureState()
   const wanted = names ?? (await existing())
   if (wanted.length === 0) throw new LabError('the lab is not up: npm run lab -- up')
   await remove(wanted)
-  const image = await ensureImage(() => {})
-  await start(wanted, image, wanted, onDisks ? [await createHostDisks(wanted, image)] : [])
+  const image = await ensureImage(() => {}, suite)
+  const files = [
+    ...(suite === currentSuite() ? [] : await cgroupFiles(suite)),
+    ...(onDisks ? [await createHostDisks(wanted, image)] : []),
+  ]
+  await start(wanted, image, wanted, files)
   return wanted
 }
 

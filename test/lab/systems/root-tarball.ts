@@ -46,11 +46,13 @@ export async function rootTarball(system: System): Promise<string> {
     '--dpkgopt=force-unsafe-io',
     ...hooks.map((hook) => `--customize-hook=${hook}`),
   ]
-  await mustRun('mmdebstrap', [...options, suite, `${tarball}.part`, ...sources], {
+  // Two labs may ask at the same time.
+  const part = `${tarball}.${process.pid}.part`
+  await mustRun('mmdebstrap', [...options, suite, part, ...sources], {
     env: { LAB_SCRIPT: script },
     timeoutMs: 1_800_000,
   })
-  await rename(`${tarball}.part`, tarball)
+  await rename(part, tarball)
   return tarball
 }
 

@@ -12,5 +12,5 @@ test('the files that the tiers name exist', () => {
 
 test('test:release finds a file whose helper asks for the tier, and leaves out one without further cases', () => {
   expect(releaseFiles()).toContain('test/integration/adoption/guides.test.ts')
-  expect(releaseFiles()).not.toContain('test/integration/every-command.test.ts')
+  expect(releaseFiles()).not.toContain(everyCommand.file)
 })

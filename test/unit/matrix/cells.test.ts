@@ -1,30 +1,44 @@
-import { expect, it } from 'vitest'
+import { globSync, readFileSync } from 'node:fs'
 
-import { allCells, factors, usualCells } from '../../integration/matrix/cells.ts'
-import { pairKeys } from '../../integration/matrix/pairwise.ts'
+import { expect, test } from 'vitest'
 
-it('the table has every pair of values, except seven members without the two special hosts', () => {
-  const found = new Set(allCells.flatMap(({ values }) => pairKeys(values)))
-  const sizes = Object.values(factors).map((values) => values.length)
-  const pairs = sizes.flatMap((a, at) => sizes.slice(at + 1).map((b) => a * b)).reduce((sum, each) => sum + each, 0)
-  expect(found.size).toBe(pairs - 1)
-  expect(found).not.toContain('members=7 reach=direct')
+import { factors, lifeCells, nameOf, shortCells, type Cell } from '../../integration/matrix/cells.ts'
+
+const values = Object.entries(factors).flatMap(([factor, all]) => all.map((value) => `${factor}=${value}`))
+const onlyShort = ['members=7', 'etcd=3.3']
+
+test('the whole life meets every pair of values, apart from seven members and etcd 3.3', () => {
+  const wanted = values.filter((value) => !onlyShort.includes(value))
+  expect(missingPairs(wanted, lifeCells)).toEqual([])
 })
 
-it('the table is short: members and versions alone need twenty rows', () => {
-  expect(allCells.length).toBeGreaterThanOrEqual(20)
-  expect(allCells.length).toBeLessThanOrEqual(26)
+test('up meets every pair of values', () => {
+  expect(missingPairs(values, [...lifeCells, ...shortCells])).toEqual([])
 })
 
-it('the cells have unique names', () => {
-  const names = allCells.map(({ name }) => name)
-  expect(new Set(names).size).toBe(names.length)
+test('test:full uses each value', () => {
+  const cells = [...cellsIn('{brief,cell-??}.test.ts'), ...shortCells.slice(0, 1)]
+  const used = new Set(cells.flatMap((cell) => nameOf(cell).split(' ')))
+  expect(values.filter((value) => !used.has(value))).toEqual([])
 })
 
-it('the usual cells have each value, except for other releases and five members', () => {
-  const found = new Set<string>(usualCells.flatMap(({ values }) => Object.values(values)))
-  const missing = Object.values(factors)
-    .flat()
-    .filter((value) => !found.has(value))
-  expect(missing).toEqual(['5', '3.3', '3.4', '3.5', '3.7'])
+test('each cell has one file with its whole life', () => {
+  expect(cellsIn('cell-*.test.ts')).toEqual(lifeCells)
 })
+
+function cellsIn(files: string): Cell[] {
+  return globSync(`test/integration/matrix/${files}`)
+    .toSorted()
+    .flatMap((file) => lifeCells[Number(/describeLife\((\d+)/.exec(readFileSync(file, 'utf8'))?.[1]) - 1] ?? [])
+}
+
+function missingPairs(wanted: readonly string[], cells: readonly Cell[]): string[] {
+  const rows = cells.map((cell) => nameOf(cell).split(' '))
+  return wanted.flatMap((first, index) =>
+    wanted
+      .slice(index + 1)
+      .filter((second) => second.split('=')[0] !== first.split('=')[0])
+      .filter((second) => !rows.some((row) => row.includes(first) && row.includes(second)))
+      .map((second) => `${first} ${second}`),
+  )
+}

@@ -1,0 +1,3 @@
+import { describeLife } from './life.ts'
+
+await describeLife(5)
