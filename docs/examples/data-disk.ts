@@ -93,7 +93,7 @@ const addToFstab = `
 uuid=$(blkid -p -o value -s UUID "$1")
 [ -z "$(tail -c 1 /etc/fstab)" ] || echo >>/etc/fstab
 echo "UUID=\${uuid:?} $2 xfs noatime,nofail 0 0" >>/etc/fstab
-sync /etc/fstab
+sync -f /etc/fstab
 `
 
 const mount = '(umask 022; mkdir -p "$2"); mount "$2"; systemctl daemon-reload'

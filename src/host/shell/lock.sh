@@ -79,7 +79,7 @@ ed_log() { # log
   printf '%s\n' "$ed_line" >>"$1"
   [ -z "$(sed -n 2000p "$1")" ] || { tail -n 1000 "$1" >"$1.new" && move_file "$1.new" "$1"; } || rm -f "$1.new"
   # A sync of the whole file system could keep the lock for seconds.
-  sync -- "$1" "${1%/*}"
+  sync_files "$1" "${1%/*}"
 }
 
 ed_hold() { # log

@@ -14,6 +14,7 @@ ed_mark() { printf '%s %s\n' "$ed_nonce" "$*"; }
 ed_done() { ed_mark 'done'; printf '%s done\n' "$ed_nonce" >&2; }
 
 . ./durable.sh
+. ./sync-files.sh
 
 # Reports each second by how many of $1 bytes the file or directory $2 has grown. For /proc/PID, it counts what that process has read or
 # mapped. It ends when the size falls again, at `end_report`, or with the calling shell. Call it where stdout is not redirected. Small
@@ -169,6 +170,7 @@ ed_install() (
   ed_find_files || exit 1
   ed_left=$(($# / 5))
   ed_failed='' ed_jobs='' ed_sums=''
+  ed_choose_sync
   ed_b2sum=
   ! command -v b2sum >/dev/null || ed_b2sum=+
   while [ "$ed_left" -gt 0 ]; do
@@ -180,7 +182,7 @@ ed_install() (
     ???????*)
       if [ -z "$ed_failed" ]; then
         ed_check "$1" "$ed_sum" "$4" & ed_jobs="$ed_jobs $!"
-        sync -- "$1" & ed_jobs="$ed_jobs $!"
+        sync ${ed_sync_data:+-d} -- "$1" & ed_jobs="$ed_jobs $!"
       fi
       ed_sum=large ;;
     *) ed_files=$ed_files$1$ed_nl ed_sum=${3%/*} ;;
@@ -191,7 +193,7 @@ ed_install() (
   [ -z "$ed_failed" ] || exit 1
   # The disk writes while the processor computes the checksums
   if [ -n "$ed_files" ]; then
-    ed_exec_all "$ed_files" sync -- & ed_jobs="$ed_jobs $!"
+    ed_exec_all "$ed_files" sync ${ed_sync_data:+-d} -- & ed_jobs="$ed_jobs $!"
     ed_sums=$(ed_exec_all "$ed_files" sha256sum --) || exit 1
   fi
   ed_left=$(($# / 3))
@@ -218,5 +220,5 @@ ed_install() (
   done
   ed_place || exit 1
   ed_forget_temps
-  ed_all "$ed_dirs" sync --
+  ed_all "$ed_dirs" sync ${ed_sync_data:+-d} --
 )

@@ -43,18 +43,27 @@ describe.skipIf(process.platform !== 'linux').each(interpreters)('install_files 
       runOptions(),
     )
 
-  it('syncs the files before it renames the first one, and the directory after the last one', async () => {
-    await program('sync', `{ echo "$*"; cat "${folder}/etc/a"; } >>"${folder}/log"`)
-    expect((await install()).blocks).toEqual([{ code: 0, stdout: '' }])
-    const temporary = (name: string): string => `${folder}/etc/\\.files\\.etcd-deploy\\.\\d+\\.\\d+/${name}`
-    expect((await readFile(join(folder, 'log'), 'utf8')).split('\n')).toEqual([
-      expect.stringMatching(new RegExp(`^-- ${temporary('a')} ${temporary('b')}$`)),
-      'old',
-      `-- ${folder}/etc/`,
-      'new a',
-      '',
-    ])
-  })
+  it.each([
+    ['GNU coreutils', '--'],
+    ['uutils coreutils', '-d --'],
+  ])(
+    'with %s, syncs the files before it renames the first one, and the directory after the last one',
+    async (maker, options) => {
+      await program(
+        'sync',
+        `[ "$1" != --version ] || exec echo 'sync (${maker})'; { echo "$*"; cat "${folder}/etc/a"; } >>"${folder}/log"`,
+      )
+      expect((await install()).blocks).toEqual([{ code: 0, stdout: '' }])
+      const temporary = (name: string): string => `${folder}/etc/\\.files\\.etcd-deploy\\.\\d+\\.\\d+/${name}`
+      expect((await readFile(join(folder, 'log'), 'utf8')).split('\n')).toEqual([
+        expect.stringMatching(new RegExp(`^${options} ${temporary('a')} ${temporary('b')}$`)),
+        'old',
+        `${options} ${folder}/etc/`,
+        'new a',
+        '',
+      ])
+    },
+  )
 
   it('renames certificate and key in one process, because etcd may read them at any moment', async () => {
     await program('mv', `echo "$*" >>"${folder}/log"; exec /bin/mv "$@"`)

@@ -1,6 +1,7 @@
 # Reads the description (.info) beside each backup. It has lines `field=value`, and the last line of a field counts.
 
 # shellcheck disable=SC2034,SC2154 # The settings file and the scripts that source this set and use variables
+. ../../../host/shell/sync-files.sh
 read_info() { # backup without its ending
   i_time='' i_revision=0 i_keys='' i_hash='' i_compacted='' i_release='' i_cluster='' i_suspect='' i_failed='' i_tested='' i_copied='' i_kept=''
   i_v2='' i_all_keys='' i_interim=''
@@ -19,7 +20,7 @@ read_info() { # backup without its ending
 is_good() { [ -z "$i_suspect$i_failed" ]; }
 record() { # backup without its ending, lines
   described=$1.info; shift
-  [ ! -e "$described" ] || { printf '%s\n' "$@" >>"$described" && sync -- "$described"; }
+  [ ! -e "$described" ] || { printf '%s\n' "$@" >>"$described" && sync_files "$described"; }
 }
 
 # Sets `stamp` to the digits of a time, or of the time at the start of a name.

@@ -58,7 +58,8 @@ save() {
   # A compaction may have removed the last deletions. Then the file shows a lower revision than the member has.
   [ "$revision" -ge "$before" ] || revision=$before
   chmod 600 "$part"
-  quietly sync "$part"
+  ed_choose_sync
+  quietly sync ${ed_sync_data:+-d} -- "$part"
   patience=$(patience_for "$size") keys=''
   if call "$from" "$patience" get '' --prefix --keys-only --limit=1 --rev="$revision" -w json; then keys=$(number count) keys=${keys:-0}
   else echo "the keys could not be counted: $(cause "$answer")" >&2; fi
@@ -67,13 +68,13 @@ save() {
   # A member that does not serve this API fails here, and has no clients that use it.
   case $release in 3.[345]) [ -z "$(export ETCDCTL_ENDPOINTS="${from#*=}"; served_v2_keys "$etcdctl")" ] || v2=yes ;; esac
   . ../info/describe.sh
-  sync "$folder/$new.info"
+  sync_files "$folder/$new.info"
   mv "$part" "$folder/$new.db"
-  sync "$folder"
+  sync_files "$folder"
   if [ "$keys" = 1 ]; then plural=''; else plural=s; fi
   echo "saved $folder/$new.db: revision $revision, ${keys:-unknown} key$plural, $size bytes, from ${from#*=}$verdict${v2:+; $v2_remark}"
   remove_old "$folder"
-  sync "$folder"
+  sync_files "$folder"
   protect_member "$kib"
 }
 

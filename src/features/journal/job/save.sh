@@ -79,11 +79,11 @@ save() {
   } >"$work/new"
   rm -f "$work/changes"
   keep_reserve
-  sync "$work/new" "$work/pending"
+  sync_files "$work/new" "$work/pending"
   newest=$cluster_id-$after-$target-$began-$now-$(sum_of "$work/new")-$node.journal.gz
   mv "$work/new" "$journal/$newest"
   mv -f "$work/pending" "$journal/pending-leases"
-  sync "$journal"
+  sync_files "$journal"
   [ -z "$open" ] || rm -f "$journal/$open"
   [ ! -s "$work/leases" ] || touch "$journal/uncopied-leases"
   [ "$last" = "$target" ] || echo "saved revisions $((last + 1)) to $target from ${from%%=*}"

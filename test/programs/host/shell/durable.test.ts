@@ -65,6 +65,20 @@ test('move_file syncs before and after the rename', async (context) => {
   expect(log).toBe(`sync -f -- ${folder}/\na\nsync -f -- ${folder}/\nb\n`)
 })
 
+test.for([
+  ['sync (GNU coreutils) 8.22', '--'],
+  ['sync (uutils coreutils) 0.8.0', '-d --'],
+])('sync_files asks %s once, and then syncs only its files', async ([version, options], context) => {
+  const { log } = await withSync(context, `echo '${version}'`, () => ({ text: 'sync_files /a "/b c"; sync_files /d' }))
+  expect(log).toBe(`sync --version\nsync ${options} /a /b c\nsync ${options} /d\n`)
+})
+
+test('no script gives a file to sync without an option, as the uutils would sync all file systems', () => {
+  const plain = /^[^#\n]*(?<![\w-])sync (?:-- )?["/$](?!\{ed_sync_data)|^[^#\n]*(?<![\w-])sync --(?: &)?$/m
+  const scripts = globSync(['src/**/*.sh', 'docs/examples/**/*.ts'])
+  expect(scripts.filter((path) => plain.test(readFileSync(path, 'utf8')))).toEqual([])
+})
+
 test('scripts rename and sync only with the functions of durable.sh', () => {
   const ownWays = [
     /^src\/host\/shell\//,
