@@ -23,7 +23,7 @@ export interface EnvContext {
   unit: string
   /** The value of DEPLOYED_UNIT. Absent if the file is not written to a host. */
   deployedUnit?: string
-  /** The text of the file on the host. */
+  /** The text of the file on the host, if it may keep the name of its writer. */
   before?: string | undefined
   /** The CA bundles. etcd reads them only when it starts, so a change requires a restart. */
   trust: readonly string[]

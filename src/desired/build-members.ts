@@ -5,6 +5,7 @@ import { memberEnv } from '#deployed/member-env.ts'
 import { deployedUnit } from '#deployed/service/deployed-unit.ts'
 import { etcdctlWrapper } from '#deployed/service/etcdctl-wrapper.ts'
 import { unitText } from '#deployed/service/unit.ts'
+import { thisWriter, writerOf } from '#deployed/service/written-by.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { peerUrl } from '#inventory/network/urls.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
@@ -18,7 +19,7 @@ import { memberLeafName } from './certificate-names.ts'
 import { certificateFiles, trustBundles, type NamedRequest } from './certificate-requests.ts'
 import { desiredFeatureFiles } from './feature-files.ts'
 import type { BroughtBinaries } from './fetch-binaries.ts'
-import { textFile, type DesiredFile } from './file.ts'
+import { differing, textFile, type DesiredFile } from './file.ts'
 import type { Formation } from './formation.ts'
 import { dialedName } from './local-dial.ts'
 import { withOpenLocalhost } from './open-localhost.ts'
@@ -78,10 +79,20 @@ function desiredMember(
   const unit = unitText(cluster, node, host.systemd)
   const trust = Object.values(trustBundles(store)).map((bundle) => Buffer.from(bundle).toString())
   const running = host.process?.environment['DEPLOYED_UNIT']
+  const dialed = dialedName(node, store?.leaf(memberLeafName(cluster, node.name), 'server')?.certificate)
+  // With a signer, the scripts on a host read this name when they run, as a renewal may change it.
+  const isFixed = dialed !== undefined && cluster.tls.mode !== 'off' && cluster.pki.signer === undefined
+  const local = isFixed ? { ...node, dialed } : node
+  const featureFiles = desiredFeatureFiles(cluster, local, secrets)
+  const before = host.files.get(at.env)?.text
+  // The scripts of features name no writer. If this revision replaces one, the environment file must tell older ones so.
+  const isTakenOver =
+    writerOf(before ?? '')?.revision !== thisWriter.revision &&
+    differing(host, Object.values(featureFiles).flat()).length > 0
   const started = {
     unit,
     deployedUnit: deployedUnit(cluster, node, { systemd: host.systemd, running }),
-    before: host.files.get(at.env)?.text,
+    before: isTakenOver ? undefined : before,
   }
   const env = (state: 'new' | 'existing') =>
     memberEnv(cluster, admittingPeers(node, all, peerName), {
@@ -96,13 +107,8 @@ function desiredMember(
       },
       ...started,
     })
-  const dialed = dialedName(node, store?.leaf(memberLeafName(cluster, node.name), 'server')?.certificate)
-  // With a signer, the scripts on a host read this name when they run, as a renewal may change it.
-  const isFixed = dialed !== undefined && cluster.tls.mode !== 'off' && cluster.pki.signer === undefined
-  const local = isFixed ? { ...node, dialed } : node
   const readable = { mode: 0o640, owner: 'root', group: cluster.service.group }
   const now = env(formation.kind === 'formed' ? 'existing' : 'new')
-  const featureFiles = desiredFeatureFiles(cluster, local, secrets)
   return {
     node,
     binaries: brought === undefined ? missingBinaries(cluster, host) : (brought.get(architecture) ?? []),

@@ -6,10 +6,14 @@ import { memberEnv } from '#deployed/member-env.ts'
 import { etcdctlWrapper } from '#deployed/service/etcdctl-wrapper.ts'
 import { unitText } from '#deployed/service/unit.ts'
 import { namingWriter, thisWriter, writerOf } from '#deployed/service/written-by.ts'
+import { onceInstalled } from '#desired/file.ts'
 import { backlogJob, journalJob } from '#features/backups/job/journal-texts.ts'
+import { jobLayoutOf } from '#features/backups/job/layout.ts'
 import { backupJob, restoreTest } from '#features/backups/job/texts.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { cluster } from '../observe/samples.ts'
+import type { ReachedHost } from '#observe/state.ts'
+import { desiredState } from '../desired/samples.ts'
+import { cluster, host } from '../observe/samples.ts'
 
 /**
  * The checksum of all text files that etcd-deploy writes, for each revision. If this test fails, add the new checksum at the end, and 1 to
@@ -25,6 +29,7 @@ const revisions = [
   'd28005b96e921e02',
   '45aaf55c5a044b95',
   'c77b9d4eea7a734c',
+  '03656e224518eb3a',
 ]
 
 test('each change of the files on hosts has its own revision', () => {
@@ -68,7 +73,34 @@ test('a file contains the version of the etcd-deploy that wrote it', () => {
 test.each([
   ['stays if nothing else has changed', written('0.0.9', thisWriter.revision), 'A=1', '0.0.9'],
   ['is replaced if the file changes', written('0.0.9', thisWriter.revision), 'A=2', thisWriter.version],
-  ['is replaced if an earlier revision wrote it', written('0.0.9', 1), 'A=1', thisWriter.version],
+  ['is replaced if the file of an earlier revision changes', written('0.0.9', 2), 'A=2', thisWriter.version],
+  ['is replaced if a later revision wrote it', written('9.1.0', 999), 'A=1', thisWriter.version],
 ])('the version in a file %s', (_, before, lines, version) => {
   expect(writerOf(namingWriter(before, text(lines)))).toEqual({ version, revision: thisWriter.revision })
+})
+
+test.each([written('1.2.0', 7), '# Managed\nA=1\n'])('an earlier writer alone is no drift: %j', (before) => {
+  expect(namingWriter(before, text('A=1'))).toBe(before)
+})
+
+test('the writer changes with the script of a job, so that an older etcd-deploy asks before it replaces that', () => {
+  const of = cluster({ backup: { every: '6h' } })
+  const memberWith = (files: ReachedHost['files']) => {
+    const observed = { hosts: new Map([['node1', host(of, 'node1', { files })]]) }
+    const member = desiredState(of, observed, { kind: 'bootstrap', token: 't' }).members.get('node1')
+    if (member === undefined) throw new Error('node1 is missing')
+    return member
+  }
+  const { env, featureFiles } = memberWith(new Map())
+  const before = onceInstalled(env).text?.replace(/^# Written by .*/m, '# Written by etcd-deploy 1.2.0, revision 7.')
+  const files = new Map(
+    Object.values(featureFiles)
+      .flat()
+      .map((file) => [file.path, onceInstalled(file)]),
+  )
+  files.set(env.path, { ...onceInstalled(env), text: before ?? '' })
+  const writer = () => writerOf(onceInstalled(memberWith(files).env).text ?? '')
+  expect(writer()).toEqual({ version: '1.2.0', revision: 7 })
+  files.set(jobLayoutOf(of).job, { ...onceInstalled(env), sha256: 'of an earlier revision' })
+  expect(writer()).toEqual(thisWriter)
 })
