@@ -2,6 +2,8 @@ import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
 
+import { hasBlake2b } from '#base/algorithms.ts'
+
 /** Finds the checksum of a file in the output of `sha256sum`, in text or binary mode. */
 export function sumOf(sums: string, file: string): string | undefined {
   for (const line of sums.split('\n')) {
@@ -14,21 +16,21 @@ export function sumOf(sums: string, file: string): string | undefined {
 /** Checksums in hex. */
 export interface Sums {
   sha256: string
-  /** BLAKE2b with 512 bits. Hosts verify it if they can, because b2sum needs only a fifth of the time of sha256sum. */
-  blake2b: string
+  /** BLAKE2b with 512 bits, which hosts verify in a fifth of the time of SHA-256. Absent in FIPS mode. */
+  blake2b?: string | undefined
 }
 
 export class SumsOfStream {
   readonly #sha256 = createHash('sha256')
-  readonly #blake2b = createHash('blake2b512')
+  readonly #blake2b = hasBlake2b() ? createHash('blake2b512') : undefined
 
   update(chunk: Uint8Array): void {
     this.#sha256.update(chunk)
-    this.#blake2b.update(chunk)
+    this.#blake2b?.update(chunk)
   }
 
   digest(): Sums {
-    return { sha256: this.#sha256.digest('hex'), blake2b: this.#blake2b.digest('hex') }
+    return { sha256: this.#sha256.digest('hex'), blake2b: this.#blake2b?.digest('hex') }
   }
 }
 

@@ -81,7 +81,7 @@ export type FileContent =
       path: string
       size: number
       sha256: string
-      blake2b?: string
+      blake2b?: string | undefined
       gzip?: { path: string; size: number }
     }
 

@@ -1,11 +1,11 @@
-import { randomBytes, scrypt } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { promisify } from 'node:util'
 
 import { z } from 'zod'
 
 import { administrator } from '#base/own-user.ts'
 import type { Secret } from '#base/secret.ts'
+import { scrypt } from './scrypt.ts'
 import { storedFile, type PkiFolder } from './stored-file.ts'
 
 /** Who has replaced a password, and when. Both are empty if an older release has done it. */
@@ -73,6 +73,6 @@ function saltOf(hash: string): string | undefined {
 }
 
 async function hashOf(password: Secret, salt = randomBytes(16).toString('hex')): Promise<string> {
-  const hash = await promisify<string, string, number, Buffer>(scrypt)(password.reveal(), salt, 32)
+  const hash = await scrypt(password.reveal(), salt)
   return `scrypt:${salt}:${hash.toString('hex')}`
 }

@@ -1,11 +1,9 @@
-import { scrypt } from 'node:crypto'
-import { promisify } from 'node:util'
-
 import { DeployError } from '#base/errors.ts'
 import { Secret } from '#base/secret.ts'
 import { loginLayoutOf } from '#deployed/login/layout.ts'
 import type { Connection } from '#host/host.ts'
 import type { Cluster, RevealSecret } from '#inventory/model.ts'
+import { scrypt } from './scrypt.ts'
 
 /** The content of a host's file with the password of root. */
 export type PasswordFile = Secret<Uint8Array>
@@ -58,6 +56,6 @@ export async function keptPassword(
  * password from that checksum.
  */
 export async function passwordFile(password: Secret, salt: string): Promise<PasswordFile> {
-  const hash = await promisify<string, string, number, Buffer>(scrypt)(password.reveal(), salt, 32)
+  const hash = await scrypt(password.reveal(), salt)
   return new Secret(Buffer.from(`${password.reveal()}\n${hash.toString('hex')}\n`))
 }

@@ -1,3 +1,4 @@
+import { hasBlake2b } from '#base/algorithms.ts'
 import { DeployError } from '#base/errors.ts'
 import { shellFile } from '#base/shell-file.ts'
 import { timeForSize } from '#base/time-for-size.ts'
@@ -38,7 +39,10 @@ export async function uploadSnapshot(
   }
   const send = async ({ descriptor }: OpenFile, onProgress: OnProgress): Promise<void> => {
     const longMs = stallMs + timeForSize(sizeBytes)
-    const found = await run({ text: beginUpload, args: [path, String(sizeBytes)] }, { timeoutMs: longMs })
+    const found = await run(
+      { text: beginUpload, args: [path, String(sizeBytes), hasBlake2b() ? 'b2sum' : ''] },
+      { timeoutMs: longMs },
+    )
     if (found === 'complete') return
     // Check that the local file still has the expected checksum, because the pieces are verified only against that
     // file.

@@ -1,10 +1,13 @@
+import { getFips } from 'node:crypto'
+
 import { DeployError, DeployErrors, exitCode, specificCode, type ErrorJson, type ExitCode } from '#base/errors.ts'
 import { manual } from '#base/manual.ts'
 import type { Colors } from './colors.ts'
 import { adviceLines, cleanLine, lastLines } from './text.ts'
 
 /** Formats an error for the terminal. All errors are formatted here. */
-export function wordError(error: unknown, colors: Colors): string {
+export function wordError(thrown: unknown, colors: Colors): string {
+  const error = explained(thrown)
   if (error instanceof DeployErrors) return wordProblems(error, colors)
   if (error instanceof DeployError) return block(error, hostsOf([error]), colors).join('\n')
   return wordBug(error, colors)
@@ -14,7 +17,8 @@ export function exitCodeOf(error: unknown): ExitCode {
   return error instanceof DeployError || error instanceof DeployErrors ? error.exitCode : exitCode.failed
 }
 
-export function errorJson(error: unknown): ErrorJson {
+export function errorJson(thrown: unknown): ErrorJson {
+  const error = explained(thrown)
   if (error instanceof DeployErrors) {
     const { code, message, problems } = error
     return { code, message, exitCode: error.exitCode, problems: problems.map((each) => errorJson(each)) }
@@ -32,6 +36,18 @@ export function errorJson(error: unknown): ErrorJson {
     }
   }
   return { code: 'internal-error', message: messageOf(error), exitCode: exitCode.failed, stack: stackOf(error) }
+}
+
+/** In FIPS mode, OpenSSL can reject any algorithm, key size or passphrase, which is no bug of this program. */
+function explained(error: unknown): unknown {
+  const { code, message } = error instanceof Error ? (error as NodeJS.ErrnoException) : {}
+  if (!/^ERR_(OSSL|CRYPTO)_/.test(String(code)) || getFips() === 0) return error
+  return new DeployError({
+    code: 'fips-forbids',
+    message: 'this controller is in FIPS mode, and its OpenSSL has rejected an algorithm, a key or a passphrase',
+    answered: message,
+    next: 'use keys of ECDSA or of RSA with at least 2048 bits and a longer passphrase, or a controller without FIPS mode',
+  })
 }
 
 const maxAnswerLines = 20

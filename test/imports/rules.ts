@@ -26,7 +26,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   features:   { imports: ['../playbooks', 'editing', ...upToSession], types: [host, state], packages: [commander, 'age-encryption', 'bcryptjs', 'cborg', 'p-limit', 'tar-stream', 'yaml', 'yauzl', 'zod', 'zxcvbn'] },
   editing:    { imports: upToSession, types: [host] },
   session:    { imports: [state, ...upToSession], types: [host], packages: [commander, 'p-limit', 'zod'] },
-  login:      { imports: upToUi, types: [host, session], packages: ['zod'] },
+  login:      { imports: upToUi, types: [host, session], packages: ['zod', '@noble/hashes'] },
   snapshots:  { imports: [...upToUi, 'found', 'transfer'], types: [host], packages: ['zod'] },
   found:      { imports: upToDesired, types: [host], packages: ['yaml', 'zod'] },
   transfer:   { imports: [...upToObserve, 'ui/units.ts'], types: [host] },

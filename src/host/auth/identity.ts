@@ -1,8 +1,10 @@
+import { getHashes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 
 import type { ParsedKey } from 'ssh2'
 import ssh2 from 'ssh2'
 
+import { hasCurve } from '#base/algorithms.ts'
 import { DeployError } from '#base/errors.ts'
 import { expandHome } from '#base/home.ts'
 import { withoutUtf16 } from '#base/text-file.ts'
@@ -71,6 +73,11 @@ async function readIdentity(
 
   if (pem.toString('latin1', 0, 21) === 'PuTTY-User-Key-File-3')
     return unusable('a PuTTY key of version 3', convertPuttyKey(name))
+  if (type === 'ssh-ed25519' && !hasCurve('ed25519'))
+    return unusable(
+      'an Ed25519 key, which FIPS mode forbids here',
+      'create and authorize another key: ssh-keygen -t ecdsa',
+    )
   const plain = parse(pem)
   if (!(plain instanceof Error)) return { kind: 'key', file: name, key: plain }
   // ssh-keygen cannot read Ed25519 keys in this format, which begin with these letters
@@ -79,6 +86,11 @@ async function readIdentity(
   if (!isEncrypted(pem, head?.cipher)) return unusable(`not a private key that ssh2 can read (${plain.message})`)
   const agents = inAgent(blob ?? (await publicBeside(file)))
   if (agents !== undefined) return agents
+  if (pem.includes('Proc-Type: 4,ENCRYPTED') && !getHashes().includes('md5'))
+    return unusable(
+      'encrypted with the help of MD5, which FIPS mode forbids',
+      `on a machine without FIPS mode, convert the key: ssh-keygen -p -f ${name}`,
+    )
   if (target.passphrase === undefined)
     return { ...unusable('encrypted, but `passphrase` is not set'), isEncrypted: true }
   const decrypted = parse(pem, (await reveal(target.passphrase)).reveal())

@@ -1,16 +1,19 @@
 import type { ServerHostKeyAlgorithm } from 'ssh2'
 
+import { hasCurve } from '#base/algorithms.ts'
 import type { KnownHost } from './entries.ts'
 
 /** Whether the ssh2 library can check a host key of this type. */
 export function isUsable(type: string): boolean {
-  return type in algorithmsOf
+  return type in algorithmsOf && (type !== 'ssh-ed25519' || hasCurve('ed25519'))
 }
 
 /** Puts the types of the known keys first. Otherwise the host might show a key that is not in known_hosts. */
 export function offer(known: readonly KnownHost[]): ServerHostKeyAlgorithm[] {
   const types = known.filter((line) => line.marker === 'none').map((line) => line.type)
-  return [...new Set([...types, ...Object.keys(algorithmsOf)].flatMap((type) => algorithmsOf[type] ?? []))]
+  return [
+    ...new Set([...types, ...Object.keys(algorithmsOf)].filter(isUsable).flatMap((type) => algorithmsOf[type] ?? [])),
+  ]
 }
 
 const algorithmsOf: Record<string, ServerHostKeyAlgorithm[]> = {

@@ -1,8 +1,9 @@
 import type { Duplex } from 'node:stream'
 
-import type { Client as SshClient } from 'ssh2'
+import type { Algorithms, Client as SshClient } from 'ssh2'
 import ssh2 from 'ssh2'
 
+import { hasCurve } from '#base/algorithms.ts'
 import { DeployError } from '#base/errors.ts'
 import { closedLogin } from '../auth/closed-login.ts'
 import type { Login } from '../auth/login.ts'
@@ -58,7 +59,8 @@ export async function handshake(
     readyTimeout: 0,
     keepaliveInterval: 15_000,
     keepaliveCountMax: 3,
-    algorithms: { serverHostKey: check.algorithms },
+    // ssh2 prefers Curve25519 for the key exchange, also if OpenSSL lacks it.
+    algorithms: { serverHostKey: check.algorithms, ...(!hasCurve('x25519') && { kex: withoutCurve25519 }) },
     hostVerifier: (key: Buffer, verify: (trusted: boolean) => void) => {
       check.verify(key).then(
         () => verify(true),
@@ -90,6 +92,12 @@ export async function handshake(
   } finally {
     signal.removeEventListener('abort', aborted)
   }
+}
+
+const withoutCurve25519: NonNullable<Algorithms['kex']> = {
+  append: [],
+  prepend: [],
+  remove: ['curve25519-sha256', 'curve25519-sha256@libssh.org'],
 }
 
 /** OpenSSH 9.8 and later does this for 15 s to 10 minutes, unless PerSourcePenalties sets other times. */

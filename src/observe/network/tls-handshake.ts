@@ -9,6 +9,7 @@ import {
   type TLSSocket,
 } from 'node:tls'
 
+import { hasCurve } from '#base/algorithms.ts'
 import { readCertificate, type Certificate } from '#pki/certificate.ts'
 import type { StoredLeaf } from '#pki/store.ts'
 
@@ -18,7 +19,7 @@ export type Credentials = Pick<StoredLeaf, 'certificate' | 'key'>
  * Only the first curve gets a key before the handshake. By default, Node.js also makes one for a post-quantum
  * algorithm, which takes most of the time of a handshake. Nothing secret is sent here.
  */
-const ecdhCurve = 'X25519:P-256:P-384:P-521'
+const curves = (): string => `${hasCurve('x25519') ? 'X25519:' : ''}P-256:P-384:P-521`
 
 /**
  * All handshakes with the same certificate share a context. Its `ca: []` skips loading the many root certificates of
@@ -28,7 +29,7 @@ const contexts = new WeakMap<object, SecureContext>()
 
 function contextOf(credentials: Credentials | undefined): SecureContext {
   const owner = credentials ?? noClient
-  const context = contexts.get(owner) ?? createSecureContext({ ca: [], ecdhCurve, ...ownOf(credentials) })
+  const context = contexts.get(owner) ?? createSecureContext({ ca: [], ecdhCurve: curves(), ...ownOf(credentials) })
   contexts.set(owner, context)
   return context
 }
@@ -50,7 +51,7 @@ export async function shakeHands(
   options: ConnectionOptions = {},
 ): Promise<{ secure: TLSSocket; certificate: Certificate }> {
   const trust = options.ca === undefined ? { secureContext: contextOf(credentials) } : ownOf(credentials)
-  const secure = connect({ socket, rejectUnauthorized: false, ecdhCurve, ...trust, ...options })
+  const secure = connect({ socket, rejectUnauthorized: false, ecdhCurve: curves(), ...trust, ...options })
   // The handler must stay: an abort destroys the socket below, and an unhandled error would end the process.
   secure.on('error', () => {})
   try {

@@ -27,6 +27,16 @@ vi.mock('#transfer/pieces.ts', async (original) => {
   return { ...real, inPieces, largeBytes: 1 }
 })
 
+const forbidden = vi.hoisted(() => new Set<string>())
+vi.mock('node:crypto', async (original) => {
+  const real = await original<typeof import('node:crypto')>()
+  return {
+    ...real,
+    getHashes: () => real.getHashes().filter((name) => !forbidden.has(name)),
+    createHash: (name: string) => real.createHash(forbidden.has(name) ? 'forbidden' : name),
+  }
+})
+
 const database = Buffer.concat([randomBytes(2 ** 21), Buffer.alloc(3 * 2 ** 20, 'secret')])
 const whole = sealed(database)
 const sha256 = createHash('sha256').update(whole).digest('hex')
@@ -135,4 +145,13 @@ describe('an upload', () => {
     writeFileSync(source, Buffer.alloc(whole.length))
     await expect(upload()).rejects.toThrow('has changed since it was verified')
   })
+})
+
+test('a controller in FIPS mode uploads and resumes without BLAKE2b', async () => {
+  forbidden.add('blake2b512')
+  onTestFinished(() => forbidden.clear())
+  const { upload, notes } = await scene()
+  await expect(upload(2)).rejects.toThrow('the connection was lost')
+  expect(readFileSync(await upload()).equals(whole)).toBe(true)
+  expect(notes.join()).toContain('resuming')
 })
