@@ -3,6 +3,7 @@ import type { Dispatcher } from 'undici'
 import { DeployError, type Headline } from '#base/errors.ts'
 import { localNetworkHints } from '#base/local-network.ts'
 import type { Proxy } from './proxy.ts'
+import { officialUrl } from './release.ts'
 
 /** A download, with the proxy of its last request: a redirect can lead to a host that needs another one. */
 export interface Attempt {
@@ -20,7 +21,7 @@ export function badAnswer(attempt: Attempt, answer: Dispatcher.ResponseData, det
     message: `${fileOf(url)} could not be downloaded: ${message}`,
     tried: triedText(attempt),
     answered: [`status ${status}${typeof type === 'string' ? `, ${type}` : ''}`, detail.slice(0, 300)].join('\n'),
-    next: [...(fileOf(url) === 'SHA256SUMS' && isAbsent(status) ? [sumInInventory] : []), ...nextAfter(status)],
+    next: [...(fileOf(url) === 'SHA256SUMS' && isAbsent(status) ? withoutSums(url) : []), ...nextAfter(status)],
   })
 }
 
@@ -69,8 +70,16 @@ export function shownUrl(url: string): string {
 const withoutInternet =
   "Without internet: binaries: { mirror: 'https://your-host/v{version}/{file}' }, or { file: './etcd-….tar.gz' } in the inventory."
 
-const sumInInventory =
-  "If the mirror has no checksums: binaries: { mirror: '…', sha256: '…' } in the inventory, with the checksum of the release."
+function withoutSums(url: string): string[] {
+  if (!url.startsWith(officialUrl.slice(0, officialUrl.indexOf('{'))))
+    return [
+      "If the mirror has no checksums: binaries: { mirror: '…', sha256: '…' } in the inventory, with the checksum of the release.",
+    ]
+  return [
+    'Old releases, such as those of 3.3, were published without SHA256SUMS. Get the checksum of the tarball from a copy that you trust.',
+    `Then set in the inventory: binaries: { mirror: '${officialUrl}', sha256: '…' }`,
+  ]
+}
 
 function isAbsent(status: number): boolean {
   return status === 404 || status === 410

@@ -18,7 +18,7 @@ export function goVersion(program: Buffer, start: string): string | undefined {
     if (pointer === -1 || pointer + 1 === words.length) continue
     const length = view.getBigUint64(pointer * 8 + 8, isLittleEndian)
     const text = program.toString('latin1', at, at + Math.min(Number(length), 32))
-    if (/^\d+\.\d+\.\d+$/.test(text)) return text
+    if (/^\d+\.\d+\.\d+(-(alpha|beta|rc)\.\d+)?$/.test(text)) return text
   }
   return undefined
 }

@@ -13,7 +13,7 @@ export interface Release {
   arch: Architecture
 }
 
-const official = 'https://github.com/etcd-io/etcd/releases/download/v{version}/{file}'
+export const officialUrl = 'https://github.com/etcd-io/etcd/releases/download/v{version}/{file}'
 
 export function tarballName({ version, arch }: Release): string {
   return `etcd-v${version}-linux-${arch}.tar.gz`
@@ -21,7 +21,7 @@ export function tarballName({ version, arch }: Release): string {
 
 /** Returns the URLs of the tarball and its checksums. `sums` is not set if the URL of the mirror has no `{file}`. */
 export function releaseUrls(source: ReleaseSource, release: Release): { tarball: string; sums?: string } {
-  const template = source.kind === 'official' ? official : source.url
+  const template = source.kind === 'official' ? officialUrl : source.url
   const tarball = fill(template, release, tarballName(release))
   if (template.includes('{file}')) return { tarball, sums: fill(template, release, 'SHA256SUMS') }
   if (source.sha256 !== undefined) return { tarball }

@@ -13,7 +13,7 @@ export interface Inventory {
    * may contain letters, digits, `.`, `_` and `-`.
    */
   cluster: string
-  /** etcd's full version, 3.3 or later: `'3.6.18'`. */
+  /** etcd's full version, 3.3 or later: `'3.6.18'`, or a pre-release: `'3.8.0-rc.0'`. */
   version: string
   /** The members, by their names in etcd (`--name`). Use an odd number, best three or five. */
   nodes: Record<string, NodeOptions>

@@ -9,24 +9,32 @@ export function checkVersion(value: unknown): VersionCheck {
     return { message: `etcd ${version} is older than 3.3, the oldest that is supported`, next }
   if (atLeast(version, '4'))
     return { message: `etcd ${version} is not supported; the newest supported minor version is ${newestSeries}`, next }
-  return { version, warnings: releaseAdvice(version) }
+  const trial = maturity(version) < 0 ? [`etcd ${version} is a pre-release; use it only for tests`] : []
+  return { version, warnings: [...trial, ...releaseAdvice(version)] }
 }
 
-/** `v3.6.18` or `3.6.18` → `3.6.18`. Returns undefined for anything else, also for ranges and pre-releases. */
+/** `v3.6.18` or `3.6.18` → `3.6.18`. Also accepts pre-releases such as `3.8.0-rc.0`, but no ranges. */
 export function parseVersion(text: string): string | undefined {
-  const match = /^v?((?:0|[1-9]\d{0,5})\.(?:0|[1-9]\d{0,5})\.(?:0|[1-9]\d{0,5}))$/.exec(text.trim())
+  const match =
+    /^v?((?:0|[1-9]\d{0,5})\.(?:0|[1-9]\d{0,5})\.(?:0|[1-9]\d{0,5})(?:-(?:alpha|beta|rc)\.(?:0|[1-9]\d?))?)$/.exec(
+      text.trim(),
+    )
   return match?.[1]
 }
 
-/** Compares versions for `sort`. Missing parts count as 0: `3.5` is `3.5.0`. */
-export function compareVersions(a: string, b: string): number {
-  const left = numbers(a)
-  const right = numbers(b)
-  return left[0] - right[0] || left[1] - right[1] || left[2] - right[2]
+/** The version for an inventory, without the suffix of a vendor's build: `3.5.13-k3s1` → `3.5.13`. */
+export function releaseIn(reported: string): string {
+  return parseVersion(reported) ?? reported.replace(/[-+].*/, '')
 }
 
+/** Compares versions for `sort`. Missing parts count as 0: `3.5` is `3.5.0`. A release follows its pre-releases. */
+export function compareVersions(a: string, b: string): number {
+  return compareNumbers(a, b) || maturity(a) - maturity(b)
+}
+
+/** Whether a version has the features of `minimum`. A pre-release counts as the release that it leads to. */
 export function atLeast(version: string, minimum: string): boolean {
-  return compareVersions(version, minimum) >= 0
+  return compareNumbers(version, minimum) >= 0
 }
 
 /** `3.6.18` → `3.6`. */
@@ -58,6 +66,19 @@ export function isUnknown(version: string): boolean {
 }
 
 const newestSeries = '3.7'
+
+const stages = ['alpha', 'beta', 'rc']
+
+/** Orders the pre-releases of one release, and that release after them. */
+function maturity(version: string): number {
+  const [, stage, number] = /-(alpha|beta|rc)\.(\d\d?)$/.exec(version) ?? []
+  return stage === undefined ? 0 : 100 * (stages.indexOf(stage) - stages.length) + Number(number)
+}
+
+function compareNumbers(a: string, b: string): number {
+  const [left, right] = [numbers(a), numbers(b)]
+  return left[0] - right[0] || left[1] - right[1] || left[2] - right[2]
+}
 
 function numbers(version: string): [number, number, number] {
   const match = /^v?(\d+)(?:\.(\d+))?(?:\.(\d+))?/.exec(version)

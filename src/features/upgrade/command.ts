@@ -5,7 +5,7 @@ import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import { quorumOf } from '#etcd/quorum.ts'
-import { atLeast, parseVersion, sameSeries } from '#etcd/releases/versions.ts'
+import { compareVersions, parseVersion, sameSeries } from '#etcd/releases/versions.ts'
 import { backUpAfterDowngrade } from '#features/backups/api.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { countWarnings } from '#inventory/rules/all.ts'
@@ -85,7 +85,7 @@ function operationOf(session: Session, options: OperationOptions, asked: Cluster
           : { lacks: [`the version was ${from}`] }
       // An outdated inventory can name an older release, and one host must not turn that into a downgrade.
       const majority = quorumOf(cluster.nodes.length)
-      const isUpward = releases.length >= majority && releases.every((release) => atLeast(to, release))
+      const isUpward = releases.length >= majority && releases.every((release) => compareVersions(to, release) >= 0)
       const isInInventory = cluster.version === to && (isUpward || hostsClaiming(claim, observed).length >= majority)
       if (asked === undefined && !isInInventory) return { lacks: [] }
       const { version } = asked ?? cluster

@@ -38,3 +38,13 @@ test.each([
   await expect(checkVersion(path, 'etcd', '3.6.1')).rejects.toMatchObject({ answered: 'the file is of etcd 3.6.14' })
   await expect(checkVersion(path, 'etcd', '3.6.143')).rejects.toMatchObject({ answered: 'the file is of etcd 3.6.14' })
 })
+
+test('a release candidate is not its release', async () => {
+  const path = join(await temporaryFolder(), 'etcd')
+  await writeFile(path, program(true, 'err', '3.8.0-rc.1', '0625'))
+  await expect(checkVersion(path, 'etcd', '3.8.0-rc.1')).resolves.toBeUndefined()
+  for (const other of ['3.8.0', '3.8.0-rc.10'])
+    await expect(checkVersion(path, 'etcd', other)).rejects.toMatchObject({
+      answered: 'the file is of etcd 3.8.0-rc.1',
+    })
+})

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 
+import { refuseStep } from '#etcd/releases/upgrade-rules.ts'
 import {
   atLeast,
   checkVersion,
@@ -15,16 +16,27 @@ describe('exact versions', () => {
     ['3.6.17', '3.6.17'],
     ['v3.6.17', '3.6.17'],
     [' 3.3.0 ', '3.3.0'],
+    ['v3.8.0-rc.0', '3.8.0-rc.0'],
   ])('%j means %s', (text, version) => {
     expect(parseVersion(text)).toBe(version)
   })
 
-  test.each(['3.6', '3', '3.6.x', '^3.6.1', '3.6.0-rc.1', '3.06.1', 'vv3.6.1', 'latest', '3.6.17.1', ''])(
-    '%j is not an exact version',
-    (text) => {
-      expect(parseVersion(text)).toBeUndefined()
-    },
-  )
+  test.each([
+    '3.6',
+    '3',
+    '3.6.x',
+    '^3.6.1',
+    '3.6.0-rc',
+    '3.6.0-rc.01',
+    '3.6.0-k3s1',
+    '3.06.1',
+    'vv3.6.1',
+    'latest',
+    '3.6.17.1',
+    '',
+  ])('%j is not an exact version', (text) => {
+    expect(parseVersion(text)).toBeUndefined()
+  })
 })
 
 test('versions are compared by number, not as text', () => {
@@ -33,6 +45,24 @@ test('versions are compared by number, not as text', () => {
   expect(atLeast('3.5.0', '3.5')).toBe(true)
   expect(atLeast('3.4.45', '3.5')).toBe(false)
   expect(minorSeries('3.10.2')).toBe('3.10')
+})
+
+test('pre-releases come before their release, and have its features', () => {
+  const order = ['3.7.5', '3.8.0-alpha.0', '3.8.0-beta.3', '3.8.0-rc.2', '3.8.0-rc.10', '3.8.0', '3.8.1']
+  expect(order.toReversed().toSorted(compareVersions)).toEqual(order)
+  expect(atLeast('3.6.0-rc.3', '3.6.0')).toBe(true)
+  expect(checkVersion('3.7.0-rc.0')).toEqual({
+    version: '3.7.0-rc.0',
+    warnings: [expect.stringContaining('pre-release')],
+  })
+})
+
+test.each([
+  ['3.7.5', '3.8.0-rc.0'],
+  ['3.8.0-rc.0', '3.8.0-rc.1'],
+  ['3.8.0-rc.1', '3.8.0'],
+])('%s may be upgraded to %s', (from, to) => {
+  expect(refuseStep(from, to)).toBeUndefined()
 })
 
 describe('the version of an inventory', () => {

@@ -1,4 +1,5 @@
 import type { Raw } from '#editing/answers.ts'
+import { releaseIn } from '#etcd/releases/versions.ts'
 import { nameProblem } from '#inventory/names.ts'
 import { hostPathProblem, ownFolderProblem } from '#inventory/paths/host-path.ts'
 import { sourceText } from '#inventory/source/print.ts'
@@ -19,8 +20,7 @@ interface About {
 /** The inventory that a person would write for the cluster as it is: only values that differ from the defaults. */
 export function inventoryOf({ members: surveyed }: Survey, { cluster, ssh }: About): Raw {
   const names = namesFor(surveyed)
-  // The inventory accepts no suffix such as `-rc.1`.
-  const version = surveyed.flatMap((member) => versionOf(member) ?? [])[0]?.replace(/[-+].*/, '') ?? oldestRelease
+  const version = releaseIn(surveyed.flatMap((member) => versionOf(member) ?? [])[0] ?? oldestRelease)
   const service = serviceOf(
     cluster,
     surveyed.flatMap(({ etcd }) => etcd ?? []),

@@ -2,6 +2,7 @@ import { shellFile } from '#base/shell-file.ts'
 import { serviceLines } from '#deployed/service/unit-lines.ts'
 import { runScript } from '#engine/run-script.ts'
 import { reportedVersion } from '#etcd/releases/reported-version.ts'
+import { releaseIn } from '#etcd/releases/versions.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
 import { nameProblem } from '#inventory/names.ts'
 import type { Reached } from '../survey/reach-hosts.ts'
@@ -44,7 +45,7 @@ export function ownUnit(service: string, version: string, unit: string, env: str
   return {
     cluster,
     service,
-    version: reportedVersion(version) === undefined ? undefined : version.replace(/[-+].*/, ''),
+    version: reportedVersion(version) === undefined ? undefined : releaseIn(version),
     lines: Object.fromEntries(
       serviceLines(unit)
         .map(({ key, value }) => [key, value] as const)

@@ -194,10 +194,14 @@ test('a private key for tokens is an obstacle if the account changes', async () 
   expect(await obstaclesAs('etcd:etcd')).toEqual([])
 })
 
-test.each(['3.2.32', '3.6.0-rc.3'])('etcd %s gets an inventory with its data directory', async (version) => {
+test.each([
+  ['3.2.32', '3.3.27'],
+  ['3.6.0-rc.3', '3.6.0-rc.3'],
+  ['3.5.13-k3s1', '3.5.13'],
+])('etcd %s gets an inventory for %s with its data directory', async (version, expected) => {
   const environment = ['ETCD_DATA_DIR=/data/etcd']
   const { cluster } = compared(await started(1, {}, { version, environment }))
-  expect(cluster).toMatchObject({ version: version === '3.2.32' ? '3.3.27' : '3.6.0', paths: { data: '/data/etcd' } })
+  expect(cluster).toMatchObject({ version: expected, paths: { data: '/data/etcd' } })
 })
 
 test('two members on one host get an inventory with the first one', async () => {
