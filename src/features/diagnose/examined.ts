@@ -1,4 +1,5 @@
 import { timeText } from '#etcd/moment.ts'
+import { atLeast } from '#etcd/releases/versions.ts'
 import { isLoopback } from '#inventory/network/urls.ts'
 import { volatileJournal } from '#observe/volatile-journal.ts'
 import type { ExaminedHost } from './model.ts'
@@ -34,8 +35,14 @@ export function examined(record: HostRecord): ExaminedHost {
     read,
     logLines,
     hasClients,
+    hidesStreamedReads: hidesStreamedReads(record),
     gaps: [...codes.map((code) => ({ code, message: messages[code] })), ...remedy],
   }
+}
+
+/** `RangeStream` came with 3.7. Its reads appear in the metrics, but never in the log. */
+export function hidesStreamedReads({ version }: HostRecord): boolean {
+  return version !== undefined && atLeast(version, '3.7')
 }
 
 /** The other gaps hide only causes. The log of a new member begins late too, but lacks nothing. */

@@ -129,6 +129,8 @@ export interface ExaminedHost {
   logLines: number
   /** Whether a client on another machine has sent anything during the sample. Null if that is unknown. */
   hasClients: boolean | null
+  /** Its etcd serves `RangeStream`, and logs no such read, however slow or large. */
+  hidesStreamedReads: boolean
   /** What could not be read, or only in part. */
   gaps: GapJson[]
 }

@@ -130,6 +130,11 @@ function examinedText(diagnosis: DiagnosisJson, { colors }: View): string {
     ...(warned > 0 ? [`etcd logged ${amountOf(warned, 'warning')}; --json counts them by message.`] : []),
     ...failureLines(failedRequests).map((line) => `Since the members started: ${line}.`),
     `Not visible: the keys and clients of fast reads${reads}, short connections, and clients behind a proxy.`,
+    ...(hosts.some(({ hidesStreamedReads }) => hidesStreamedReads)
+      ? [
+          'etcd logs no streamed reads (RangeStream, as for the lists of Kubernetes 1.37), so past ones are not visible.',
+        ]
+      : []),
     ...(load.writers?.some(({ client }) => read.includes(client ?? '')) === true
       ? ["A client with the name of a node is that member's JSON gateway, or uses its certificate."]
       : []),

@@ -1,5 +1,6 @@
 import { suggest } from '#base/suggest.ts'
 import type { Cause, Suspect } from '../cause.ts'
+import { hidesStreamedReads } from '../examined.ts'
 import { hostsOf } from '../facts.ts'
 import { during } from '../spans.ts'
 import { harmIn } from '../symptoms/harm.ts'
@@ -11,12 +12,17 @@ export const noCause: Cause = {
   finding: 'no-cause-found',
   find(facts) {
     const warnings = unusualWarnings(facts)
+    const next = facts.hosts.some(hidesStreamedReads)
+      ? [
+          "etcd logs no streamed reads (RangeStream): look for large lists in your clients' logs, such as kube-apiserver's audit log",
+        ]
+      : []
     return harmIn(facts).map((span): Suspect => {
       const evidence = [
         ...[...new Set(span.items.flatMap(({ lines }) => lines))].slice(0, 10),
         ...warningLines(during(warnings, span, 2000)),
       ]
-      return { span, hosts: [], certainty: 'possible', message: 'no cause found', evidence }
+      return { span, hosts: [], certainty: 'possible', message: 'no cause found', evidence, next }
     })
   },
   next: (span) => [

@@ -144,3 +144,15 @@ test.each<[Partial<HostRecord>, string[]]>([
   const remedy = /next: .*exec --sudo --on node2 .*Storage=persistent/
   expect(remedy.test(diagnosisText(diagnosis, { colors: noColors }))).toBe(codes.includes('log-volatile'))
 })
+
+test.each([
+  ['3.6.18', false],
+  ['3.7.1', true],
+])('with etcd %s, the report admits that past streamed reads are not visible: %s', async (version, isAdmitted) => {
+  const recording = await withLog(election)
+  for (const host of recording.hosts) host.version = version
+  const diagnosis = conclude(recording)
+  expect(diagnosis.findings[0]?.next.join().includes('RangeStream')).toBe(isAdmitted)
+  expect(diagnosisText({ ...diagnosis, findings: [] }, { colors: noColors }).includes('RangeStream')).toBe(isAdmitted)
+  expect(diagnosis.complete).toBe(true)
+})
