@@ -14,7 +14,7 @@ import type { CommonOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { jsonText } from '#ui/json.ts'
 import { dueLines, dueWork, withoutUnapplied, type Due } from './due.ts'
-import { findingsOf, type Facts, type MaintainFinding } from './findings.ts'
+import { findingsOf, lastingWarnings, type Facts, type MaintainFinding } from './findings.ts'
 import { intervalText, longestRunS } from './interval.ts'
 import { newestRecord, nextRecord, writeRecord, type LastRun } from './last-run.ts'
 import { proveAccess, proveSigner } from './prove.ts'
@@ -149,7 +149,7 @@ function report(
 ): ExitCode {
   const { status } = facts
   const findings = [...more, ...findingsOf(facts)]
-  for (const finding of findings) session.emit({ type: 'warning', ...finding })
+  for (const warning of [...findings, ...lastingWarnings(facts)]) session.emit({ type: 'warning', ...warning })
   const output: MaintainJson = { v: 1, type: 'maintain', due, findings, status }
   if (options.json === true) session.answer(`${jsonText(output)}\n`)
   if (status.exitCode === exitCode.failed) return exitCode.failed

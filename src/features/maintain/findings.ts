@@ -35,7 +35,6 @@ export function findingsOf(facts: Facts): MaintainFinding[] {
   const problems = [
     ...quotaProblems(cluster, observed),
     ...cluster.nodes.flatMap(({ name }) => checkDefrag(cluster, name, observed)),
-    ...releaseProblems(cluster.version, observed, cluster.auth),
   ]
   return [
     ...(cluster.pki.signer?.unusable === undefined ? [] : [cluster.pki.signer.unusable]),
@@ -46,6 +45,11 @@ export function findingsOf(facts: Facts): MaintainFinding[] {
     ...endingCa(facts),
     ...notDelivered(facts),
   ]
+}
+
+/** These warnings leave the exit code at 0, as in `status`: a team may have reasons to keep a release for months. */
+export function lastingWarnings({ cluster, observed }: Facts): MaintainFinding[] {
+  return releaseProblems(cluster.version, observed, cluster.auth).map(({ error }) => warningOf(error))
 }
 
 /**

@@ -27,6 +27,7 @@ function knownBugs(version: string, auth: Auth | undefined): Problem[] {
   if (fixed === undefined) return []
   const way = sameSeries(fixed, version) ? suggest`upgrade ${fixed}` : `${manual('docs/upgrades.md')} has the steps`
   const error = new DeployError({
+    code: 'known-bugs',
     message: `etcd ${version} has known bugs that endanger data or security`,
     next: [
       ...advisories.map(({ id, text, fixedIn }) => `${id}: ${text} (fixed in ${fixedIn})`),

@@ -103,8 +103,7 @@ for (const [kind, options] of kinds)
         `a caller at ${labHost('node5').address}, which is no known client`,
       ) as string
       await expect.poll(() => clientStatus(site), patience).toEqual({ code: 0, warnings: note })
-      // maintain reports the known bugs of an old release.
-      if (options.version === undefined) await expectDone(site.run('maintain'))
+      await expectDone(site.run('maintain'))
       const { findings } = JSON.parse((await site.run('diagnose')).stdout) as DiagnosisJson
       expect(findings.filter(({ code }) => code === 'client-rejected').map(({ grave }) => grave)).toEqual([
         false,

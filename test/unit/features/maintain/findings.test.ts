@@ -6,7 +6,7 @@ import type { AuthStatus } from '#features/auth/status/section.ts'
 import { jobLayoutOf } from '#features/backups/job/layout.ts'
 import { backupsSection } from '#features/backups/status/section.ts'
 import type { Due } from '#features/maintain/due.ts'
-import { findingsOf } from '#features/maintain/findings.ts'
+import { findingsOf, lastingWarnings } from '#features/maintain/findings.ts'
 import type { BackupJson } from '#features/past/backups/backup-model.ts'
 import { defragTool } from '#features/space/steps.ts'
 import type { ClusterStatus } from '#features/status/model.ts'
@@ -34,6 +34,7 @@ interface Case {
   /** The age of a CA that lasts a year. */
   caDays?: number
   left?: Due
+  list?: typeof findingsOf
 }
 
 /** The findings for three healthy members, each as one line with its fixes. */
@@ -44,6 +45,7 @@ async function reported({
   status,
   caDays = 0,
   left,
+  list = findingsOf,
 }: Case): Promise<string[]> {
   const file = { type: 'file', mode: 0o644, owner: 'root', group: 'root', size: 1, modifiedS: 0 } as const
   const { timer, settings } = jobLayoutOf(of)
@@ -53,7 +55,7 @@ async function reported({
   const read = reading(Object.fromEntries(hosts), { cluster: of, ...(ofSections && { ofSections }) })
   const store = await createPki(join(temporaryFolder(), 'pki'), of.name, { ...of.tls, caYears: 1 }, daysAgo(caDays))
   const facts = { cluster: of, local: of, store, sections, observed: read.observed, ...(left && { left }) }
-  return findingsOf({ ...facts, status: { ...statusOf(read), ...status } }).map((each) =>
+  return list({ ...facts, status: { ...statusOf(read), ...status } }).map((each) =>
     [each.code, each.host, each.message, ...each.next].filter((part) => part !== undefined).join(' | '),
   )
 }
@@ -92,11 +94,13 @@ test.each([
   expect(await reported({ of, ofSections: new Map([[backupsSection, [listed]]]) })).toEqual(lines(...expected))
 })
 
-test('a release with known bugs is reported once, with the way to a fixed one', async () => {
+test('a release with known bugs is no finding, but one lasting warning with the way to a fixed one', async () => {
   const of = cluster({ version })
   const node1 = { etcd: etcd(of, 'node1', {}, { version: '3.6.0' }) }
-  const found = (await reported({ node1 })).filter((line) => line.includes('known bugs'))
-  expect(found).toEqual(lines(/^etcd 3\.6\.0 has known bugs.*etcd-deploy upgrade 3\.6\.\d+$/))
+  expect((await reported({ node1 })).join()).not.toContain('known bugs')
+  expect(await reported({ node1, list: lastingWarnings })).toEqual(
+    lines(/^known-bugs \| etcd 3\.6\.0 has known bugs.*etcd-deploy upgrade 3\.6\.\d+$/),
+  )
 })
 
 test.each([
