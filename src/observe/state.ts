@@ -78,6 +78,8 @@ export interface ReachedHost {
    * found in its files.
    */
   v2?: { keys: readonly string[]; isServed: boolean } | undefined
+  /** The units that `service.dropIn` requires, but that systemd cannot load, with the reason. */
+  unloadedUnits?: ReadonlyMap<string, UnloadedState>
   /** The answers to the probes of a playbook's steps, by the names of the probes. */
   answers?: ReadonlyMap<string, Answer>
   /** Whether this host reaches the peer ports of the others. Empty if not checked. */
@@ -87,6 +89,8 @@ export interface ReachedHost {
   /** The host's own firewall. Absent if not checked. */
   firewall?: ObservedFirewall | undefined
 }
+
+export type UnloadedState = 'not-found' | 'masked'
 
 /** The output of a probe's script, and its exit status. */
 export interface Answer {

@@ -15,7 +15,7 @@ import { readClaim } from './claim.ts'
 import { readEtcd } from './etcd.ts'
 import { readEntries, readFiles, readRestricted, readSpace, readFormed } from './files.ts'
 import { isRouteSource, readAddress, readListening, readOthers, readPeerAddresses, readPeers } from './network.ts'
-import { readAdded, readMainPid, readProcess, readUnit } from './service.ts'
+import { readAdded, readMainPid, readProcess, readUnit, readUnloaded } from './service.ts'
 
 /** Parses the output of the probes. Invalid parts count as missing, which never makes a step less careful. */
 export function readHost(cluster: Cluster, reading: HostReading, more: readonly ParsedProbe[] = []): ObservedHost {
@@ -45,6 +45,7 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
   const isOurs = (other: OtherEtcd): boolean =>
     unit.active === 'activating' && other.unit === `${cluster.service.name}.service`
   const added = readAdded(lines)
+  const unloadedUnits = readUnloaded(lines('required-units'))
   const process = sections.has('process') ? readProcess(lines('process'), lines('environment')) : undefined
   const log = lines('log')[0] ?? ''
   const clock = Number(/^\d{1,12}(\.\d+)?$/.exec(lines('clock')[0] ?? '')?.[0] ?? Number.NaN) * 1000
@@ -72,6 +73,7 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
     },
     unit,
     added,
+    ...(unloadedUnits.size > 0 && { unloadedUnits }),
     packages: lines('packages').map((line) => {
       const end = line.indexOf(' ')
       return { name: plainWord(line.slice(0, end)), status: line.slice(end + 1) }

@@ -1,6 +1,6 @@
 import { variablesOf } from '#deployed/service/unit-lines.ts'
 import { isForEtcd } from '../foreign/service-environment.ts'
-import type { AddedToService, ObservedProcess, ObservedText, ObservedUnit } from '../state.ts'
+import type { AddedToService, ObservedProcess, ObservedText, ObservedUnit, UnloadedState } from '../state.ts'
 
 export function readUnit(lines: string[]): ObservedUnit {
   const values = pairs(lines)
@@ -15,6 +15,16 @@ export function readUnit(lines: string[]): ObservedUnit {
     restarts: Number(values['NRestarts'] ?? 0) || 0,
     needsReload: values['NeedDaemonReload'] === 'yes',
   }
+}
+
+/** A unit counts as present unless systemd has said otherwise. */
+export function readUnloaded(lines: string[]): ReadonlyMap<string, UnloadedState> {
+  return new Map(
+    lines.flatMap((line): [string, UnloadedState][] => {
+      const [name = '', state] = line.split(' LoadState=')
+      return state === 'not-found' || state === 'masked' ? [[name, state]] : []
+    }),
+  )
 }
 
 export function readMainPid(unit: string[]): string | undefined {

@@ -16,7 +16,7 @@ entries() {
   done
 }
 service=$1 user=$2 group=$3 admin=$4 data=$5 wal=$6 config=$7
-text=$8 hashed=$9 known=${10} settled=${11} encoded=${12} ports=${13} metrics=${14} bin=${15} record=${16}
+text=$8 hashed=$9 known=${10} settled=${11} encoded=${12} ports=${13} metrics=${14} bin=${15} record=${16} required=${17}
 nl='
 ' running='' listening=''
 if [ "$settled" ]; then echo "$settled"; else
@@ -122,6 +122,8 @@ for file in "${wal:-$data}"/member/*.wal "$data"/member/wal/*.wal; do
 done
 [ "$log" ] || echo none
 . ./added-settings.sh
+section required-units
+for name in $required; do printf '%s %s\n' "$name" "$(systemctl show -p LoadState -- "$name" 2>/dev/null)"; done
 section stat
 # shellcheck disable=SC2086 # One path a word
 stats=$(stat -c '%n|%F|%a|%U|%G|%s|%Y' $hashed $known 2>/dev/null) || :

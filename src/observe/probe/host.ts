@@ -2,6 +2,7 @@ import { shellFile } from '#base/shell-file.ts'
 import { featureFiles, pathsOf, type FeatureFile } from '#deployed/feature-files.ts'
 import { layoutOf, possibleWrappers, rollbackDirs } from '#deployed/layout.ts'
 import { loginLayoutOf } from '#deployed/login/layout.ts'
+import { requiredUnits } from '#deployed/service/required-units.ts'
 import { sharedStatePath } from '#deployed/shared-state-path.ts'
 import type { Probe } from '#engine/playbook.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
@@ -106,6 +107,7 @@ export function hostProbe(cluster: Cluster, node: Node, before?: ObservedHost): 
         bin,
         // Installed binaries are never compared.
         'kind' in cluster.binaries && cluster.binaries.kind === 'installed' ? '' : at.binarySums,
+        requiredUnits(cluster).join(' '),
       ],
     },
   }

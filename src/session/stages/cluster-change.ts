@@ -53,6 +53,8 @@ export interface ChangeRun extends ClusterChange {
   isCertain?: true
   /** Only warns about hosts that cannot be reached, and changes the others. */
   withoutUnreachable?: true
+  /** Only warns if a host lacks a unit that `service.dropIn` requires: the run writes no unit, or may install that one. */
+  mayLackUnits?: boolean
   /**
    * The inputs that the steps use, so that an unused input cannot stop the run. The default is all inputs, or none if
    * the run writes no files.

@@ -14,6 +14,7 @@ import { missingUnits } from '#preflight/missing-unit.ts'
 import { checkStartQuorum } from '#preflight/quorum/start.ts'
 import { quotaProblems } from '#preflight/quota.ts'
 import { releaseProblems } from '#preflight/releases/problems.ts'
+import { requiredUnitProblems } from '#preflight/required-units.ts'
 import { isRestore } from '#preflight/typed-operation.ts'
 import { checkUnfinished, unfinishedOperation } from '#preflight/unfinished.ts'
 import { writtenProblems } from '#preflight/written-settings.ts'
@@ -61,6 +62,7 @@ export function clusterProblems(
     ...[
       ...(checks.has('present files') ? writtenProblems(cluster, observed) : []),
       ...(checks.has('new files') ? quotaProblems(cluster, observed) : []),
+      ...missingRequirements(cluster, change, observed),
     ].filter((problem) => concerns(problem, on)),
     // The old data of a joining member is no problem, as it gets new data from the leader.
     ...checkCopiedData(cluster, observed).filter((problem) => problem.error.host !== joins && concerns(problem, on)),
@@ -75,6 +77,19 @@ export function withoutRemoved(cluster: Cluster, { leaves }: ProviderOptions, ob
   if (leaves === undefined) return observed
   const names = cluster.nodes.map(({ name }) => name)
   return { hosts: new Map([...observed.hosts].filter(([name]) => names.includes(name))) }
+}
+
+/**
+ * Refuses only runs that give the members the unit of the inventory. A change of members may be a repair, so only the
+ * host of the joining member can refuse it.
+ */
+function missingRequirements(cluster: Cluster, change: ProviderOptions, observed: ObservedState): Problem[] {
+  const { scope, mayLackUnits, joins, leaves } = change
+  const mayRefuse = scope.checks.includes('new files') && mayLackUnits !== true
+  return requiredUnitProblems(cluster, observed).map((problem) => {
+    const isAffected = joins === undefined ? leaves === undefined : problem.error.host === joins
+    return mayRefuse && isAffected ? problem : { ...problem, warning: true }
+  })
 }
 
 /** A restore checks the space for its data itself, as only it knows the size. */

@@ -41,7 +41,8 @@ export async function runStages(
     await session.sharing?.beforeApplying(writesAll ? 'all' : 'certificates')
   const { binaries, secretsOf } = inputsOf(listed)
   const uses = { binaries, secretsOf: await withReadableSecrets(session, secretsOf, { areOptional }) }
-  const opened = await openProvider(session, { ...(operation && { operation }), uses, ...change })
+  const mayLackUnits = listed.every(({ steps }) => steps.every(({ inputs }) => inputs?.settings === undefined))
+  const opened = await openProvider(session, { ...(operation && { operation }), mayLackUnits, uses, ...change })
   // An operation knows best what its stages mean for clients.
   const careful = intent === undefined ? askingBeforeCuttingClients(opened, stages, session) : opened
   // `--continue` and `--no-pause` say that the clients are ready.

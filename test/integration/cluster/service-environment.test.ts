@@ -88,6 +88,22 @@ describe('a newer etcd-deploy with a changed unit', () => {
     expect(eventsOf(await site.run('plan'), 'warning')).toEqual([])
   })
 
+  test('the name of an earlier writer alone is no drift', async () => {
+    await onAll("sed -i 's/^# Written by .*/# Written by etcd-deploy 1.2.0, revision 7./' /etc/etcd/etcd.env")
+    for (const command of ['status', 'maintain', 'plan --detailed-exitcode']) await expectDone(site.run(command))
+  })
+
+  test('up refuses a required unit that a host lacks, but accepts an instance of a template', async () => {
+    site.edit({ service: { dropIn: ['Requires=vpn.service getty@tty9.service', 'Requires='] } })
+    const refused = await site.run('up')
+    expect(refused.code, refused.stdout).toBe(3)
+    expect(problemText(refused)).toContain('requires vpn.service, which does not exist')
+    expect(problemText(refused)).not.toContain('getty')
+    expect(await onAll('grep -c vpn /etc/systemd/system/etcd.service || :')).toEqual(['0', '0', '0'])
+    await expectDone(site.run('rotate-certs'))
+    site.edit({ service: { dropIn: ['CPUWeight=500'] } })
+  })
+
   test('an older etcd-deploy asks before it replaces files of a newer one', async () => {
     await hostOutput(
       'node2',

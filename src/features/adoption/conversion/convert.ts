@@ -158,7 +158,7 @@ async function decide(
       const { default: playbook } = await import('../../../../playbooks/adopt.ts')
       const accepted = { ...ready, cluster: withAccepted(ready.cluster, differences) }
       const scope = session.on === undefined ? ownChange : someMembers
-      return runStages(accepted, playbook.stages, options, { ...adopting, ...about, scope })
+      return runStages(accepted, playbook.stages, options, { ...adopting, ...about, scope, mayLackUnits: false })
     },
     report: async (after, outcome) => reportAftermath(after, etcds, outcome.observed, options.json !== true),
   }

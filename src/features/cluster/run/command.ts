@@ -56,7 +56,7 @@ async function providerOf(
     const desired = { cluster, formation: { kind: 'bootstrap', token: '' } as const, members: new Map() }
     return { provider: { ...hosts, prepare: () => Promise.resolve(desired) }, toBeMade: () => Promise.resolve([]) }
   }
-  const etcd = await openProvider(session, { narrowable: 'up' })
+  const etcd = await openProvider(session, { narrowable: 'up', mayLackUnits: true })
   const provider = askingBeforeOlderFiles(etcd, playbook.stages, session)
   return { provider, toBeMade: (observed) => etcd.toBeMade(observed) }
 }

@@ -66,6 +66,15 @@ describe.skipIf(process.platform !== 'linux').each(interpreters)('a host read by
     expect(hasWholeMember(clusterOn(of, 'node1'), observed)).toBe(!hasNoLog)
   })
 
+  test('names the required units that are missing or masked', async () => {
+    const of = local()
+    const dropIn = ['Requires=here.service a\\x2db.mount masked.service silent.service']
+    const systemctl = `case $* in *here.service) echo LoadState=loaded ;; *'a\\x2db.mount') echo LoadState=not-found ;;
+      *masked.service) echo LoadState=masked ;; *) return 1 ;; esac`
+    const { unloadedUnits = [] } = await look(interpreter, { ...of, service: { ...of.service, dropIn } }, { systemctl })
+    expect(Object.fromEntries(unloadedUnits)).toEqual({ 'a\\x2db.mount': 'not-found', 'masked.service': 'masked' })
+  })
+
   test('has all its facts', async () => {
     const of = local()
     mkdirSync(of.paths.config)
