@@ -89,6 +89,12 @@ const excuses: Excuse[] = [
     why: 'The only voter is lost after the removal. Only the snapshot is left, which the removal and `recover` name.',
   },
   {
+    scenario: /^add-in-rotation$/,
+    finding: /^Honest: rotate-certs --ca --continue is refused: node3 is in the inventory, but not a member/,
+    trace: /; member add node3 --abort;/,
+    why: 'A cancelled add leaves its node in the inventory. `status` and the refusal both name `member add` for it.',
+  },
+  {
     scenario: /^replace-in-downgrade$/,
     finding: /^Honest: recover.* is refused: the database of .+ was written by etcd 3\.6/,
     why: 'The inventory has the older release already, and only `recover` reads the data. It names the edit.',

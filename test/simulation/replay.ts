@@ -18,7 +18,8 @@ export async function replay(setting: Setting, trace: readonly string[]): Promis
         console.log(`  @${index + 1} ${after}`)
     } else if (isWholeCommand(step)) readsStatus &&= (await print(world, step)) === 0
     world = await takeStep(setting, world, step)
-    if (!readsStatus || /^(stop|wipe|kill|unplug|boot|forget|damage) node/.test(trace[place + 1] ?? '')) continue
+    if (!readsStatus || /^(stop|wipe|reinstall|kill|unplug|boot|forget|damage) node/.test(trace[place + 1] ?? ''))
+      continue
     console.log('\n$ status')
     await print(world, 'status')
   }

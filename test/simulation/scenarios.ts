@@ -39,6 +39,7 @@ const inReclaim = ['stop node2', 'wipe node2', 'kill node1']
 const ca = ['rotate-certs --ca', 'rotate-certs --ca --continue', 'rotate-certs --ca --continue']
 /** Of the two survivors, node1 has missed a write. */
 const lossOfQuorum = ['stop node1', 'put newest', 'kill node3', 'kill node4', 'kill node5']
+const reinstalledInUpgrade = ['upgrade 3.7.5 @upgrade-member.sh', 'reinstall node3']
 const backup = ['put saved', 'snapshot save backup.db', 'put unsaved']
 
 export const scenarios: Record<string, Scenario> = {
@@ -68,6 +69,16 @@ export const scenarios: Record<string, Scenario> = {
     ...cluster({ nodes: 5, tls: 'off' }, 'wipe node5'),
     commands: ['member replace node5'],
     faults: ['wipe node3', 'wipe node5', 'kill node5'],
+  },
+  'reinstall-in-add': {
+    ...cluster({ nodes: 4, members: 3, tls: 'off' }),
+    commands: ['member add node4'],
+    faults: ['reinstall node2', 'reinstall node4'],
+  },
+  'reinstall-in-rebuild': {
+    ...cluster({ tls: 'off' }, 'reinstall node3'),
+    commands: ['member replace node3'],
+    faults: ['reinstall node3'],
   },
   // Each of two voters holds the quorum.
   'replace-of-two': {
@@ -120,6 +131,32 @@ export const scenarios: Record<string, Scenario> = {
     ...cluster({ tls: 'off' }, 'upgrade 3.7.5 @upgrade-member.sh', 'kill node3'),
     commands: ['member replace node3 --with 10.0.0.9', 'upgrade'],
     faults: ['kill node3'],
+  },
+  'rebuild-in-upgrade': {
+    ...cluster({ tls: 'off' }, ...reinstalledInUpgrade),
+    refused: 'upgrade',
+    commands: ['member replace node3', 'upgrade'],
+    faults: [],
+  },
+  'remove-in-upgrade': {
+    ...cluster({ tls: 'off' }, ...reinstalledInUpgrade),
+    commands: ['member remove node3', 'upgrade --allow-downtime'],
+    faults: [],
+  },
+  // With two members, the last stage of the rotation would lose the quorum.
+  'add-in-rotation': {
+    ...cluster(
+      {},
+      'rotate-certs --ca',
+      'unplug node3',
+      'member remove node3',
+      'rotate-certs --ca --continue',
+      'boot node3',
+      'member remove node3',
+      'enter node3',
+    ),
+    commands: ['member add node3', 'rotate-certs --ca --continue'],
+    faults: [],
   },
   'replace-in-downgrade': {
     ...cluster({ tls: 'off' }, 'upgrade 3.5.37 @enable-downgrade.sh', 'wipe node3'),
@@ -224,6 +261,8 @@ export const scenarios: Record<string, Scenario> = {
       'damage node2; wipe node3',
       'kill node2; kill node3',
       'wipe node2; wipe node3',
+      'reinstall node4; reinstall node5',
+      'kill node4; kill node5; reinstall node3',
       'wipe node2; stop node3',
       'kill node1; kill node2; wipe node3',
       'kill node1; wipe node2; wipe node3',

@@ -16,15 +16,14 @@ export const faults = {
   },
   /** The host never answers again. */
   kill(machine: Machine): void {
-    stop(machine)
-    Object.assign(machine, {
-      isDead: true,
-      files: new Map(),
-      data: undefined,
-      renamed: {},
-      enabledUnits: [],
-      redirects: [],
-    })
+    erase(machine)
+    machine.isDead = true
+  },
+  /** The host gets a new system, so it also loses etcd's programs, its settings and our records. */
+  reinstall(machine: Machine): void {
+    machine.isWiped ||= machine.data !== undefined
+    machine.hasAccounts = false
+    erase(machine)
   },
   /** The host does not answer, but keeps its disk. */
   unplug(machine: Machine): void {
@@ -52,6 +51,11 @@ export type Fault = keyof typeof faults
 export function strike(world: Scene['world'], fault: Fault, machine: Machine): void {
   faults[fault](machine, unwatched(world))
   settle(unwatched(world))
+}
+
+function erase(machine: Machine): void {
+  stop(machine)
+  Object.assign(machine, { files: new Map(), data: undefined, renamed: {}, enabledUnits: [], redirects: [] })
 }
 
 function stop(machine: Machine): void {
