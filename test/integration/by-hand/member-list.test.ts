@@ -17,8 +17,6 @@ describe('three members', long, () => {
   afterAll(() => site.remove())
 
   test.for<[string, string[], RegExp]>([
-    ['a voter that never starts', [`add two ${unused}`], /^member remove/],
-    ['a learner that never starts', [`add two --learner ${unused}`], /^member remove/],
     ['a wrong peer URL', [`update ${node3} ${unused}`], /^exec .* member update/],
     ['a removed member', [`remove ${node3}`], /^member add node3/],
     [

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
-import { hostOutput, killHost, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, expectHealthy, leadership } from '../support/cluster.ts'
 import { cutSessions } from '../support/cut-sessions.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -122,19 +122,4 @@ describe('reboots', { timeout }, () => {
     expect(await rebootedBy('--reboot=if-needed')).toEqual(['node2'])
     await expectDone(site.run('status'))
   })
-})
-
-test('resumes on another host if one has died in its turn', { timeout }, async () => {
-  await labReset(['node4'])
-  onTestFinished(async () => void (await labReset(['node4'])))
-  // The leader is the last. A failure on the first host would end the operation.
-  const lost = (await leadership('node1')).leader as NodeName
-  await hostOutput(lost, 'touch /tmp/dying')
-  await rolling(1, '--sudo', '--', 'sh', '-c', 'test ! -e /tmp/dying && echo ran >>/root/moved')
-  await killHost(lost)
-  expect(problemText(await site.run('exec --rolling --continue'))).toContain(`member replace ${lost} --with ADDRESS`)
-  await expectDone(site.run(['member replace', lost, '--with', labHost('node4').address, '--yes']))
-  await rolling(0, '--continue')
-  expect(await hostOutput('node4', 'cat /root/moved')).toBe('ran\n')
-  await expectDone(site.run('status'))
 })

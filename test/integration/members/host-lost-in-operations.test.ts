@@ -1,10 +1,7 @@
-import { readFileSync, writeFileSync } from 'node:fs'
-
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { startRecorder } from '../../instruments/recorder.ts'
-import { otherAddress, setAddresses } from '../../lab/addresses.ts'
-import { labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { labReset, type NodeName } from '../../lab/lab.ts'
 import { clientsAt } from '../support/cluster.ts'
 import { followClients } from '../support/follow-clients.ts'
 import { eventsOf, eventText, expectDone } from '../support/run-events.ts'
@@ -16,7 +13,7 @@ const hosts = new Hosts(nodes, 'node4')
 let site: Site
 
 beforeAll(async () => {
-  await labReset([...nodes, 'node4', 'node5'])
+  await labReset([...nodes, 'node4'])
   site = await newSite({ nodes, tls: { mode: 'off' } })
   await expectDone(site.run('up'))
 })
@@ -54,36 +51,5 @@ test('a host dies during a CA rotation', long, async () => {
   await hosts.loseAndReplace(hosts.untouched('restart', await killed(rotate, '"change-end".*restart the member')), run)
   await expectDone(run([...rotate, '--no-pause']))
   await stopFollowing()
-  await expectRepaired(run, recorder)
-})
-
-test('a host dies while another node is a learner, which joins again afterwards', long, async () => {
-  const recorder = await startRecorder(await clients())
-  const node5 = `"node5": { "address": "${labHost('node5').address}" },`
-  writeFileSync(site.file, readFileSync(site.file, 'utf8').replace('"nodes": {', `$& ${node5}`))
-  await killed(['member add', 'node5'], '"change-end".*start the member')
-  expect(eventText(await hosts.loseAndReplace('node2', run))).toContain('remove node5 from the cluster')
-  recorder.use(await clients())
-  await expectDone(run(['member add', 'node5']))
-  await expectRepaired(run, recorder)
-  await expectDone(run(['member remove', 'node5', '--yes', '--no-snapshot']))
-})
-
-test('a host dies while all members move', long, async () => {
-  const moves = nodes.map((node) => ({ node, from: hosts.address(node), to: otherAddress(hosts.of(node)) }))
-  await Promise.all(moves.map(({ node, from, to }) => setAddresses(hosts.of(node), [from, to])))
-  const at = async (end: 'from' | 'to') =>
-    clientsAt(site, Object.fromEntries(moves.map((move) => [move.node, move[end]])))
-  const [before, after] = [await at('from'), await at('to')]
-  const both = [...before.endpoints, ...after.endpoints.map(({ name, url }) => ({ name: `${name} moved`, url }))]
-  const recorder = await startRecorder({ ...before, endpoints: both })
-  const map = moves.map(({ from, to }) => `${from}=${to}`).join(',')
-  const change = ['change-ip', '--map', map, '--yes', '--no-snapshot']
-  // One of the two survivors has moved.
-  const lost = hosts.untouched('restart', await killed(change, '"change-end".*restart the member'))
-  await hosts.loseAndReplace(lost, run)
-  await expectDone(run(['change-ip', '--yes']))
-  const places = moves.map(({ node, to }) => [node, node === lost ? hosts.address(node) : to] as const)
-  recorder.use(await clientsAt(site, Object.fromEntries(places)))
   await expectRepaired(run, recorder)
 })

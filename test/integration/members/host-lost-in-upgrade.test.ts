@@ -13,11 +13,11 @@ import { expectRepaired, Hosts } from './host-lost.ts'
 const nodes: NodeName[] = ['node1', 'node2', 'node3']
 const hosts = new Hosts(nodes, 'node4')
 let site: Site
-let present = '3.6.18'
+let present = '3.7.5'
 
 beforeAll(async () => {
   await labReset([...nodes, 'node4'])
-  site = await newSite({ nodes })
+  site = await newSite({ nodes, version: present })
   await expectDone(site.run('up'))
 })
 afterAll(() => site.remove())
@@ -25,8 +25,8 @@ afterAll(() => site.remove())
 const run = (args: string[]) => site.run(args, { timeoutMs: 400_000 })
 const clients = () => clientsAt(site, Object.fromEntries(nodes.map((node) => [node, hosts.address(node)])))
 
+// simulation/replay.test.ts has the way up.
 test.each([
-  { release: '3.7.5', restarts: 1, joinsWith: '3.6.18' },
   { release: '3.6.18', restarts: 1, joinsWith: '3.7.5' },
   { release: '3.5.37', restarts: 2, joinsWith: '3.5.37' },
 ])(

@@ -16,8 +16,8 @@ export class Hosts {
   readonly #ofNodes: Map<string, NodeName>
   #spare: NodeName
 
-  constructor(hosts: readonly NodeName[], spare: NodeName, names: readonly string[] = hosts) {
-    this.#ofNodes = new Map(hosts.map((host, index) => [names[index] ?? host, host]))
+  constructor(hosts: readonly NodeName[], spare: NodeName) {
+    this.#ofNodes = new Map(hosts.map((host) => [host, host]))
     this.#spare = spare
   }
 
@@ -37,7 +37,7 @@ export class Hosts {
   }
 
   /** Lets the host of this node die, and replaces its member as `status` advises. */
-  async loseAndReplace(node: string, run: Command, ...flags: string[]): Promise<Run> {
+  async loseAndReplace(node: string, run: Command): Promise<void> {
     const [dead, next] = [this.of(node), this.#spare]
     await hostOutput(dead, "systemctl kill -s KILL 'etcd*.service'; systemctl stop 'etcd*.service'")
     await hideHosts([dead])
@@ -46,14 +46,13 @@ export class Hosts {
       const { stdout } = await run(['status'])
       return suggestionsOf(stdout).some((args) => args.join(' ').startsWith(advised))
     })
-    const replaced = await run(['member replace', node, '--with', labHost(next).address, '--yes', ...flags])
+    const replaced = await run(['member replace', node, '--with', labHost(next).address, '--yes'])
     expect(replaced.code, eventText(replaced)).toBe(0)
     const [, , address = ''] = suggestionsOf(replaced.stdout).find((args) => args[1] === 'remove') ?? []
     expect(eventText(await run(['member remove', address]))).toContain('is no longer recorded')
     this.#ofNodes.set(node, next)
     this.#spare = dead
     await labReset([dead])
-    return replaced
   }
 }
 

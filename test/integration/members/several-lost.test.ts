@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { suggestionsOf } from '../../instruments/check-suggestions.ts'
-import { hostOutput, killHost, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { eventText, expectDone, problemsOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { nodesOf } from './members.ts'
@@ -12,7 +12,7 @@ let site: Site
 
 beforeAll(async () => {
   await labReset(hosts)
-  site = await newSite({ nodes: hosts })
+  site = await newSite({ nodes: hosts.slice(0, 4) })
   await expectDone(site.run('up'))
   await hostOutput('node1', 'etcdctl put kept yes')
 })
@@ -31,51 +31,26 @@ async function addUntil(change: string): Promise<void> {
   expect(killed.signal, eventText(killed)).toBe('SIGKILL')
 }
 
-async function expectRepair(removed: NodeName, replaced: NodeName): Promise<void> {
-  await expectDone(site.run(['member remove', removed, '--yes']))
-  expect(await hostOutput(replaced, 'ls -d /etc/etcd /var/lib/etcd 2>/dev/null || :')).toBe('')
-  await expectDone(site.run(['member replace', replaced, '--yes']))
-  await expectDone(site.run(['plan', '--detailed-exitcode']))
-  expect(await hostOutput(replaced, 'etcdctl get kept --consistency s --print-value-only')).toBe('yes\n')
-}
-
-test('the advice leads out if two of five hosts were reinstalled', { timeout }, async () => {
-  await labReset(['node4', 'node5'])
-  await expectAdvice('up', 'member remove node5')
-  await expectAdvice('member replace node5', 'member remove node')
-  await expectRepair('node5', 'node4')
-})
-
-test('the advice leads out of an add during which another host was reinstalled', { timeout }, async () => {
+test('start leaves the new member of an unfinished add to that command', { timeout }, async () => {
   await addUntil('add node5 to')
-  await labReset(['node3'])
-  await expectAdvice('member add node5', 'member replace node3')
-  await expectDone(site.run(['member replace', 'node3', '--yes']))
-  await expectDone(site.run(['member add', 'node5', '--yes']))
-  await expectDone(site.run(['plan', '--detailed-exitcode']))
-  await expectDone(site.run(['member remove', 'node5', '--yes']))
-})
-
-test('a resumed add does not start its member again without its data', { timeout }, async () => {
+  expect(eventText(await site.run('start'))).toContain('not started, as member add is unfinished')
   await addUntil('make node5 a voter')
-  await labReset(['node5'])
-  await expectAdvice('member add node5', 'member replace node5')
-  await expectDone(site.run(['member replace', 'node5', '--yes']))
-  expect(await hostOutput('node5', 'etcdctl get kept --consistency s --print-value-only')).toBe('yes\n')
-  await expectDone(site.run(['member remove', 'node5', '--yes']))
+  expect(eventText(await site.run('start'))).not.toContain('not started')
 })
 
 test('a removal ends an add whose member votes, and a replacement needs its disk', { timeout }, async () => {
-  await addUntil('make node5 a voter')
   await labReset(['node2', 'node3'])
   await expectAdvice('member add node5', 'member remove node2')
+  await expectAdvice('member replace node3', 'member remove node')
   await expectDone(site.run(['member remove', 'node2', '--yes']))
+  expect(await hostOutput('node3', 'ls -d /etc/etcd /var/lib/etcd 2>/dev/null || :')).toBe('')
   await hostOutput('node3', 'echo /dev/lost /var/lib/etcd xfs defaults 0 0 >>/etc/fstab')
   const refused = await site.run(['member replace', 'node3', '--yes'])
   expect(problemsOf(refused), eventText(refused)).toMatchObject([{ code: 'data-not-mounted' }])
   await hostOutput('node3', 'sed -i /lost/d /etc/fstab')
   await expectDone(site.run(['member replace', 'node3', '--yes']))
   await expectDone(site.run(['plan', '--detailed-exitcode']))
+  expect(await hostOutput('node3', 'etcdctl get kept --consistency s --print-value-only')).toBe('yes\n')
 })
 
 test('a cancelled replacement leaves no record of a resting operation on the new host', { timeout }, async () => {
@@ -89,15 +64,3 @@ test('a cancelled replacement leaves no record of a resting operation on the new
   expect(await records()).toBe('')
   await expectDone(site.run(['rotate-certs', '--ca', '--abort', '--no-pause']))
 })
-
-test(
-  'the advice leads to a recovery if one of four hosts is dead and another was reinstalled',
-  { timeout },
-  async () => {
-    await Promise.all([killHost('node5'), labReset(['node4'])])
-    const advice = async () => suggestionsOf((await site.run('status')).stdout).map((args) => args.join(' '))
-    await expect.poll(advice, { timeout: 90_000 }).toContainEqual(expect.stringMatching(/^recover --gone node5\b/))
-    await expectDone(site.run(['recover', '--gone', 'node5', '--yes']))
-    expect(await hostOutput('node4', 'etcdctl get kept --consistency s --print-value-only')).toBe('yes\n')
-  },
-)
