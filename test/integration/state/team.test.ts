@@ -16,7 +16,7 @@ import { withOtherHostKey } from '../support/other-host-key.ts'
 import { eventsOf, eventText, expectDone, notesOf, problemsOf } from '../support/run-events.ts'
 import { copyFolder, newSite, tarballOf, type Site } from '../support/site.ts'
 
-// Ana changes the cluster. After each step, ben and a nightly job run with the directories and secrets of the first day.
+// Ana changes the cluster. In between, ben and a nightly job run with the directories and secrets of the first day.
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const stateFile = '/var/lib/etcd-deploy/etcd.shared/test.age'
 const secrets = {
@@ -72,8 +72,6 @@ test('a new member is read and renewed with the login of each controller', long,
   expect(await renewedSince(before), eventText(nightly)).toEqual(hosts)
   expect([nightly.code, inventoryOf('nightly')], eventText(nightly)).toEqual([0, file])
   await expectDone(run('ben', ['start', '--on', 'node3']))
-  await othersFollowAllAdvice()
-  expect(inventoryOf('ben')).toContain(labHost('node3').address)
   expect(notesOf(added)).not.toMatch(/shared state \d/)
 })
 
@@ -81,7 +79,8 @@ test('a changed password stays', long, async () => {
   ana.env['DB'] = newPassword
   await expectDone(asAna('up'))
   client.ended = keepLoggingIn()
-  await othersFollowAllAdvice()
+  await expectDone(run('ben', ['state', 'fetch', '--update-inventory']))
+  expect(inventoryOf('ben')).toContain(labHost('node3').address)
   expect(problemsOf(await run('ben', ['up', '--yes']))).toMatchObject([{ code: 'password-replaced' }])
   expect(await logsIn(secrets.DB)).toBe(false)
 })
@@ -100,7 +99,6 @@ test('after a move to another signer, maintain names one step, and then renews',
   await expectDone(run('nightly', steps.flat()))
   await expectDone(run('nightly', ['maintain']))
   expect(await renewedSince(before)).toEqual(hosts)
-  await othersFollowAllAdvice()
 })
 
 test('a mistyped passphrase on an outdated controller replaces no state', long, async () => {
@@ -127,6 +125,7 @@ test('ben finishes a killed upgrade with the command that status names', long, a
   const status = await run('ben', ['status'])
   expect(suggestionsOf(status.stdout), status.stdout).toContainEqual(['upgrade'])
   await expectDone(run('ben', ['upgrade']))
+  // By now, the first day's files have other members, passwords, signer and release than the cluster.
   await othersFollowAllAdvice()
   client.isStopped = true
   await client.ended
