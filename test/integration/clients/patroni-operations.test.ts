@@ -55,10 +55,20 @@ describe.runIf(debianMissing() === undefined)('two instances of PostgreSQL under
   })
 
   test('a CA rotation needs no pause and no restart', async () => {
+    const onBoth = (script: string) => Promise.all(pairHosts.map((host) => hostOutput(host, script)))
+    const pid = 'systemctl show patroni -p MainPID'
+    const demotions = 'journalctl -u patroni -o cat | grep -ci demot || :'
+    const state = async () => [await primaries(), await onBoth(`${pid}; ${demotions}`)]
+    const before = await state()
     const rotated = await run('rotate-certs', '--ca', '--no-snapshot')
     expect(clientWarnings(rotated)).toBe('')
     expect((await storeOf(site)).trusted).toEqual([2])
+    // Patroni must renew its lock with the new files.
+    const journal = async () => (await onBoth('journalctl -u patroni -o cat')).join('')
+    const renewals = async () => (await journal()).split('the leader with the lock').length
+    await expect.poll(renewals, { timeout: 120_000, interval: 1000 }).toBeGreaterThan(await renewals())
     await expectNoLoss()
+    expect(await state()).toEqual(before)
   })
 
   test('change-ip --keep-old serves both addresses until Patroni has moved', async () => {
