@@ -10,16 +10,15 @@ import { summaryOf, stoppedMembers, eventText } from '../support/run-events.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
 import { newSite } from '../support/site.ts'
 
-const cells = Object.entries({ '3.3.25': 3, '3.5.30': 3, '3.7.5': 5 })
+/** The matrix and the fault trials rotate with the newest release. */
+const versions = ['3.3.25', '3.5.30']
+const hosts = nodes.slice(0, 3)
 const { skipped } = await prepareReleases()
 const gaps: string[] = []
 
-afterAll(async () => {
-  console.log(gaps.join('\n'))
-  await labReset(['node4', 'node5'])
-})
+afterAll(() => console.log(gaps.join('\n')))
 
-describe.each(cells)('etcd %s, %i members', (version, members) => {
+describe.each(versions)('etcd %s', (version) => {
   const missing = skipped.find((each) => each.version === version)
 
   test(
@@ -28,7 +27,6 @@ describe.each(cells)('etcd %s, %i members', (version, members) => {
     async (context) => {
       // prettier-ignore
       if (missing !== undefined) context.skip(`etcd ${missing.version}: ${missing.reason}`)
-      const hosts = nodes.slice(0, members)
       await labReset(hosts)
       const site = await newSite({ nodes: hosts, version })
       onTestFinished(site.remove)
@@ -41,7 +39,7 @@ describe.each(cells)('etcd %s, %i members', (version, members) => {
       onTestFinished(() => recorder.abandon())
       const leaves = await site.run('rotate-certs')
       expect(leaves.code, eventText(leaves)).toBe(0)
-      expect(differing(before, await servedSerials(hosts, clients.tls))).toHaveLength(2 * members)
+      expect(differing(before, await servedSerials(hosts, clients.tls))).toHaveLength(2 * hosts.length)
       expect(await startTimes(hosts)).toEqual(started)
       for (const options of [[], ['--continue'], ['--continue']]) {
         const run = await site.run(['rotate-certs', '--ca', ...options], { timeoutMs: 300_000 })
@@ -51,7 +49,7 @@ describe.each(cells)('etcd %s, %i members', (version, members) => {
       }
       const report = await recorder.stop()
       expectUnharmed(report, { longestGapMs: 2000 + report.ownStallMs })
-      gaps.push(`etcd ${version}, ${members} members: longest gap ${Math.round(report.longestGapMs)} ms`)
+      gaps.push(`etcd ${version}: longest gap ${Math.round(report.longestGapMs)} ms`)
 
       const store = await openPki(site.pki, 'test')
       expect(store?.trusted).toEqual([2])

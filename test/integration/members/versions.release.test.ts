@@ -9,7 +9,8 @@ import { expectDone, summaryOf, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 
-const versions = ['3.3.25', '3.4.23', '3.5.16', '3.7.5']
+/** The matrix and the fault trials change the members of the newest release. */
+const versions = ['3.3.25', '3.4.23', '3.5.16']
 const megabytes = 200
 const hosts = nodes.slice(0, 5)
 
