@@ -1,3 +1,6 @@
+import { existsSync } from 'node:fs'
+
+import { expandHome } from '#base/home.ts'
 import { ownUser } from '#base/own-user.ts'
 
 /** The known_hosts files that `ssh -G` prints, each setting as a list in one line. */
@@ -30,9 +33,23 @@ export function waysToTrust([own = nowhere]: readonly string[]): string[] {
 /** Replaces a missing own file, so that new keys are not saved. */
 const nowhere = '/dev/null'
 
+/**
+ * ssh ignores $HOME, which is not the account's home directory in many containers of CI. Returns the default files for
+ * ssh, if it would otherwise miss the known_hosts that the built-in client reads.
+ */
+export function filesWithOtherHome(): string[] | undefined {
+  const ours = expandHome('~/.ssh/known_hosts')
+  const usual = usualFiles(ownUser().homedir)
+  return usual.includes(ours) || !existsSync(ours) ? undefined : [ours, ...usual]
+}
+
 /** `ssh -G` also prints its defaults. Ours are the same files, but below $HOME. */
 function isDefault(user: string): boolean {
-  return ['~', ownUser().homedir].some((home) => user === `${home}/.ssh/known_hosts ${home}/.ssh/known_hosts2`)
+  return [usualFiles('~'), usualFiles(ownUser().homedir), filesWithOtherHome()].some((each) => each?.join(' ') === user)
+}
+
+function usualFiles(home: string): string[] {
+  return [`${home}/.ssh/known_hosts`, `${home}/.ssh/known_hosts2`]
 }
 
 const defaultGlobal = /^\S*\/ssh_known_hosts \S*\/ssh_known_hosts2$/

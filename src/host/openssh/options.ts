@@ -1,5 +1,6 @@
 import { expandHome } from '#base/home.ts'
 import type { SshTarget } from '#inventory/model.ts'
+import { filesWithOtherHome } from '../known-hosts/files.ts'
 
 /** A line of OpenSSH's configuration, also for `-o`. */
 function option(keyword: string, ...values: readonly string[]): string {
@@ -20,6 +21,7 @@ export function configuration({ config, defaulted }: SshTarget, person: 'present
   const own = defaulted.includes('config') ? ['~/.ssh/config', '/etc/ssh/ssh_config'] : config === false ? [] : [config]
   // Servers count an empty answer as a failed login, so without a terminal ssh must not use methods with prompts
   const unattended = person === 'present' ? [] : ['PasswordAuthentication no', 'KbdInteractiveAuthentication no']
+  const knownHosts = filesWithOtherHome()
   return [
     ...unattended,
     // ssh passes its questions to etcd-deploy, which refuses most of them if there is no terminal
@@ -32,6 +34,7 @@ export function configuration({ config, defaulted }: SshTarget, person: 'present
     'ServerAliveInterval 15',
     'ServerAliveCountMax 3',
     ...own.map((file) => option('Include', expandHome(file))),
+    ...(knownHosts === undefined ? [] : [pathOption('UserKnownHostsFile', ...knownHosts)]),
     '',
   ].join('\n')
 }

@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, writeFileSync } from 'node:fs'
-import { homedir, tmpdir } from 'node:os'
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
+import { homedir, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 
 import { configuration, inheritedOptions, loginOptions, masterOptions } from '#host/openssh/options.ts'
 import type { SshTarget } from '#inventory/model.ts'
@@ -92,6 +92,20 @@ describe.skipIf(!hasSsh)('the options for ssh', () => {
     expect(setting('userknownhostsfile')).toEqual([`/known one ${homedir()}/two`])
     expect(setting('globalknownhostsfile')).toEqual(['none'])
     expect(setting('proxyjump')).toEqual([])
+  })
+
+  it('add the known_hosts below another $HOME, unless the user’s configuration names a file', () => {
+    const home = join(folder, 'another home')
+    mkdirSync(join(home, '.ssh'), { recursive: true })
+    vi.stubEnv('HOME', home)
+    onTestFinished(() => void vi.unstubAllEnvs())
+    const usual = `${userInfo().homedir}/.ssh/known_hosts ${userInfo().homedir}/.ssh/known_hosts2`
+    expect(understood({})('userknownhostsfile')).toEqual([usual])
+    writeFileSync(join(home, '.ssh/known_hosts'), '')
+    expect(understood({}, 'Host other\n  Port 1\n')('userknownhostsfile')).toEqual([
+      `${home}/.ssh/known_hosts ${usual}`,
+    ])
+    expect(understood({}, own)('userknownhostsfile')).toEqual(['/own/known'])
   })
 
   it('override settings of the user that would break the connection', () => {
