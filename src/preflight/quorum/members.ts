@@ -39,6 +39,7 @@ export function checkQuorumToAdd(cluster: Cluster, name: NodeName, observed: Obs
 /** Reasons why a member cannot be removed and added again now: both need a quorum of the others. */
 export function checkQuorumToReplace(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
   const all = voters(cluster, observed)
+  if (all.every((voter) => voter.name === name)) return onlyMember(name, 'replaced')
   return [
     ...refused(mayRemove(name, all), name, 'cannot be replaced now: it cannot be removed', []),
     ...refused(
@@ -101,11 +102,23 @@ function lastVoter(name: string, withLearners: boolean): Problem[] {
   })
 }
 
+function onlyMember(name: NodeName, what: string): Problem[] {
+  return refusalOn(name, {
+    message: `${name} cannot be ${what}: it is the only member with a vote, so no other one has its data`,
+    tried: 'count the voters',
+    next: [
+      `if it still works: add another node to the inventory, run ${suggest`member add NODE`}, and then ${suggest`member remove ${name}`}`,
+      `if its data is lost: ${suggest`recover`} restores the newest backup`,
+    ],
+  })
+}
+
 /**
  * Without quorum, etcd neither returns its member list nor removes a member. The healthy nodes of the inventory show
  * how many are missing.
  */
 export function withoutList(cluster: Cluster, name: NodeName, observed: ObservedState, what = 'removed'): Problem[] {
+  if (cluster.nodes.every((node) => node.name === name)) return onlyMember(name, what)
   const verdict = mayRemove(name, voters(cluster, observed))
   return refusalOn(name, {
     message: `${name} cannot be ${what} now: no member returns the member list, which needs quorum`,

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { ObservedHost, ObservedState } from '#observe/state.ts'
-import { checkQuorumToRemove } from '#preflight/quorum/members.ts'
+import { checkQuorumToRemove, checkQuorumToReplace, withoutList } from '#preflight/quorum/members.ts'
 import { errorsOf } from '../../errors-of.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 
@@ -106,4 +106,19 @@ test('uses the name in the inventory if etcd has another one', () => {
   const renamed: Cluster = { ...of, nodes: of.nodes.map((node) => ({ ...node, name: node.name.replace('node', 'n') })) }
   const [error] = errorsOf(checkQuorumToRemove(renamed, removed('a1'), observed(['node1'], [one])))
   expect(error?.message).toMatch(/cannot be removed/)
+})
+
+test('the only member cannot be replaced, and the advice names no other members to repair', () => {
+  const single: Cluster = { ...of, nodes: of.nodes.slice(0, 1) }
+  const refusals = [
+    checkQuorumToReplace(single, 'node1', observed(['node1'], [one])),
+    withoutList(single, 'node1', observed([], [one]), 'replaced'),
+  ]
+  for (const problems of refusals)
+    expect(errorsOf(problems)).toMatchObject([
+      {
+        message: expect.stringContaining('it is the only member'),
+        next: [expect.stringContaining('etcd-deploy member add NODE'), expect.stringContaining('etcd-deploy recover')],
+      },
+    ])
 })
