@@ -137,6 +137,8 @@ const hostSchema = z.object({
   completeFromMs: time,
   /** Absent in recordings of 1.1.0 and earlier. */
   hasVolatileJournal: z.boolean().optional(),
+  /** Its scripts log in with the password of root. Absent in recordings of 1.3.0 and earlier. */
+  usesPassword: z.boolean().optional(),
   /** The members without clients whose client port this host could not reach. */
   blockedPorts: list(is.name, 50).optional(),
   events: list(eventSchema, 50_000),

@@ -120,6 +120,7 @@ function unread(name: string): HostRecord {
 
 function visitOf({ cluster, connections, signal, emit }: Session, node: Node, on: ReachedHost | undefined): Visit {
   const record = { ...unread(node.name), version: on?.etcd?.status?.version, member: stateOf(on) }
+  if (on?.etcd?.login !== undefined) record.usesPassword = true
   if (/^(?:warn|error|d?panic|fatal)$/.test(on?.process?.environment['ETCD_LOG_LEVEL'] ?? ''))
     record.gaps.push('log-level')
   const starter = node.found?.starter

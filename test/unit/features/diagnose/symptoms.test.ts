@@ -116,6 +116,20 @@ test.each<[string, (recording: Recording) => unknown, string[]]>([
   expect(found(recording)).toEqual(expected)
 })
 
+test.each([
+  ['Range', true, []],
+  ['Put', true, ['requests-refused node1']],
+  ['Range', false, ['requests-refused node1']],
+])('earlier calls of %s without a login, if our scripts use a password: %s', async (method, usesPassword, expected) => {
+  const recording = await recorded('idle')
+  const [first = expect.fail()] = recording.hosts
+  first.usesPassword = usesPassword
+  for (const metrics of [first.before, first.after])
+    Object.assign(metrics ?? {}, { failures: [{ method, status: 'InvalidArgument', count: 100 }] })
+  Object.assign(first.after?.figures ?? {}, { startedAtS: recording.sinceMs / 1000 })
+  expect(found(recording)).toEqual(expected)
+})
+
 function fail({ hosts: [first] }: Recording, status: string): void {
   Object.assign(first?.before ?? {}, { failures: [{ method: 'Put', status, count: 100 }] })
   Object.assign(first?.after ?? {}, { failures: [{ method: 'Put', status, count: 110 }] })

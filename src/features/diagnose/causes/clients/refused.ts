@@ -2,6 +2,7 @@ import type { Cause, Suspect } from '../../cause.ts'
 import { hostsOf, type Facts } from '../../facts.ts'
 import type { FailureJson } from '../../model.ts'
 import { sum } from '../../numbers.ts'
+import type { HostRecord } from '../../recording.ts'
 import { lengthMs, type Span } from '../../spans.ts'
 import { failureLines, failuresSinceStart, isRefusal, leastFailures, sampledFailures } from '../../symptoms/failures.ts'
 
@@ -33,8 +34,13 @@ function past(facts: Facts): Suspect[] {
   const oldestMs = sinceMs - Math.max(600_000, lengthMs(period))
   const young = facts.hosts.filter(({ after }) => 1000 * (after?.figures.startedAtS ?? 0) >= oldestMs)
   if (untilMs < facts.now.fromMs) return []
-  const failures = young.flatMap(failuresSinceStart)
+  const failures = young.flatMap((host) => failuresSinceStart(host).filter((failure) => !mayBeOurs(host, failure)))
   return suspects(failures, period, 'has refused requests since its start, at unknown times', 'possible')
+}
+
+/** With a password, our scripts try each call without a login first. Only clients write much. */
+function mayBeOurs({ usesPassword }: HostRecord, { method, status }: FailureJson): boolean {
+  return usesPassword === true && status === 'InvalidArgument' && !['Put', 'Txn'].includes(method)
 }
 
 function suspects(all: readonly FailureJson[], span: Span, what: string, certainty: Suspect['certainty']): Suspect[] {
