@@ -8,7 +8,7 @@ import { endIntent, writeRecord } from './intent.ts'
 import type { Locks } from './locks.ts'
 import { observe } from './observe.ts'
 import { narrow, nextWave, stageAt, type Wave } from './plan.ts'
-import type { Change, HostReading, Probe, Stage, Provider } from './playbook.ts'
+import type { Change, HostReading, Occasion, Probe, Stage, Provider } from './playbook.ts'
 import { refuse, refuseUnlessAllowed } from './refuse.ts'
 import type { Outcome, RunContext } from './run-context.ts'
 
@@ -19,12 +19,14 @@ export async function runLocked<W, S, T>(
   context: RunContext,
   { readings }: Locks,
 ): Promise<Outcome<S>> {
-  const probes = (host: string): Probe[] => provider.probes(host, 'during changes')
   /** Hosts that must be read again, as the last wave may have changed them. */
   const stale = new Set([...context.connections.keys()].filter((host) => !readings.has(host)))
+  /** The readings that have all facts for the quorum check. */
+  const guarding = new WeakSet(readings.values())
   let waves = 0
 
-  await refresh()
+  await refresh('before changes')
+  await provider.readMore?.(readings, context)
   refuse(context, provider.check(observed()))
   const desired = await prepare()
   const { intent } = context
@@ -86,13 +88,15 @@ export async function runLocked<W, S, T>(
       for (const change of wave) countAttempt(applied, change)
       const predicted = wave.reduce((state, change) => change.predict(state), observed())
       const next = nextWave(narrow(stage.steps, context.on), desired, predicted)
-      await applyWave(wave, next.length === 0 || next.some(({ takesDown }) => takesDown !== undefined))
+      const stopFollows = next.some(({ takesDown }) => takesDown !== undefined)
+      await applyWave(wave, stopFollows ? 'before a stop' : 'during changes', next.length === 0 || stopFollows)
     }
   }
 
   /** Plans the next wave. If that takes a member down, all hosts are read again and the wave is planned again. */
   async function plan(stage: Stage<W, S, T>): Promise<{ wave: Wave<S>; desired: W }> {
     const checked = async (): Promise<{ wave: Wave<S>; desired: W }> => {
+      await provider.readMore?.(readings, context)
       // The steps ignore unreachable hosts, so without this check the run would succeed without them.
       refuse(context, provider.check(observed()))
       const prepared = await prepare(stage)
@@ -108,11 +112,13 @@ export async function runLocked<W, S, T>(
     })
     const takesDown = planned.wave.some((change) => change.takesDown !== undefined)
     const isOld = (reading: HostReading | undefined): boolean =>
-      reading?.kind !== 'read' || Date.now() - reading.endedAtMs > guardedReadingMs
+      reading?.kind !== 'read' || !guarding.has(reading) || Date.now() - reading.endedAtMs > guardedReadingMs
     if (takesDown) markStale(isOld)
     if ((planned.wave.length > 0 && !takesDown) || stale.size === 0) return planned
-    await refresh()
-    return checked()
+    await refresh(takesDown ? 'before a stop' : 'during changes')
+    const again = await checked()
+    // The new readings may show a need to stop a member, for which they lack facts.
+    return !takesDown && again.wave.some((change) => change.takesDown !== undefined) ? plan(stage) : again
   }
 
   /** Returns false if the user was asked: the hosts may have changed meanwhile, so the wave must be planned again. */
@@ -123,12 +129,13 @@ export async function runLocked<W, S, T>(
     await refuseUnlessAllowed(context.ask, refusal)
     context.allowDowntime = true
     markStale()
-    await refresh()
+    await refresh('before a stop')
     return false
   }
 
   /** `readsAll`: afterwards, all hosts must be read again: before a member goes down, and at the end. */
-  async function applyWave(wave: Wave<S>, readsAll: boolean): Promise<void> {
+  async function applyWave(wave: Wave<S>, when: Occasion, readsAll: boolean): Promise<void> {
+    const probes = (host: string): Probe[] => provider.probes(host, when)
     waves++
     markStale()
     const outside = [...context.connections.keys()].filter((name) => wave.every(({ host }) => host !== name))
@@ -145,10 +152,7 @@ export async function runLocked<W, S, T>(
       others.catch(() => {})
     }
     const applied = await apply({ ...context, emit, probes }, wave, waves)
-    for (const [host, reading] of [...applied.readings, ...((await others) ?? [])]) {
-      readings.set(host, reading)
-      stale.delete(host)
-    }
+    keep([...applied.readings, ...((await others) ?? [])], when)
     for (const { takesDown } of wave) if (takesDown !== undefined) context.restarted.add(takesDown)
     const { failures } = applied
     if (failures.length > 0) throw combineErrors(failures, `${failures.length} hosts failed`)
@@ -172,10 +176,17 @@ export async function runLocked<W, S, T>(
     return desired
   }
 
-  async function refresh(): Promise<void> {
-    if (stale.size === 0) return
-    for (const [host, reading] of await observe({ ...context, probes }, [...stale])) readings.set(host, reading)
-    stale.clear()
+  async function refresh(when: Occasion = 'during changes'): Promise<void> {
+    if (stale.size > 0)
+      keep(await observe({ ...context, probes: (host) => provider.probes(host, when) }, [...stale]), when)
+  }
+
+  function keep(fresh: Iterable<[string, HostReading]>, when: Occasion): void {
+    for (const [host, reading] of fresh) {
+      readings.set(host, reading)
+      stale.delete(host)
+      if (when !== 'during changes') guarding.add(reading)
+    }
   }
 
   function markStale(which: (reading: HostReading | undefined) => boolean = () => true): void {

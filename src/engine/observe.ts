@@ -1,7 +1,7 @@
 import pLimit from 'p-limit'
 
 import type { Connection, Host, RunResult, Script } from '#host/host.ts'
-import type { HostReading, Probe, ProbeOutput } from './playbook.ts'
+import type { HostReading, Probe, ProbeOutput, Provider } from './playbook.ts'
 import type { Observer } from './run-context.ts'
 
 /** Runs all probes on all hosts in parallel, with one command per host. */
@@ -18,6 +18,16 @@ export async function observe(observer: Observer, hosts: readonly string[]): Pro
     }),
   })
   return new Map(hosts.map((name, index) => [name, readings[index] as HostReading]))
+}
+
+/** Reads all hosts, and returns the provider's state of them. */
+export async function observeWith<S>(
+  provider: Pick<Provider<unknown, S>, 'observedFrom' | 'readMore'>,
+  observer: Observer,
+): Promise<S> {
+  const readings = await observe(observer, [...observer.connections.keys()])
+  await provider.readMore?.(readings, observer)
+  return provider.observedFrom(readings)
 }
 
 async function observeHost(observer: Observer, name: string): Promise<HostReading> {

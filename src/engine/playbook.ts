@@ -1,5 +1,5 @@
 import type { ErrorFacts } from '#base/errors.ts'
-import type { Script } from '#host/host.ts'
+import type { Connection, Script } from '#host/host.ts'
 import type { Problem } from './problem.ts'
 
 /** A shell script that reads a host and changes nothing. */
@@ -34,6 +34,8 @@ export interface Change<S> {
   diff?: string
   /** The member that cannot serve during the change. The quorum check reads all hosts again before it. */
   takesDown?: string
+  /** That member is only busy, and keeps its process and its connections. */
+  keepsProcess?: boolean
   /** The script only waits, for example until a member is healthy. The host does not count as changed. */
   waits?: true
   /** The script runs on the host as root. A nonzero exit status skips the later changes of this host only. */
@@ -105,9 +107,14 @@ export interface Stage<W, S, T = unknown> {
 export interface Provider<W, S, T = unknown> {
   /** At least one change is certain, so the run takes the locks at once instead of reading the hosts first. */
   readonly certainToChange?: boolean
-  /** Returns the probes for a host. Probes that only serve the checks before the first change are left out later. */
-  readonly probes: (host: string, when?: 'before changes' | 'during changes') => Probe[]
+  /** Returns the probes for a host. Those for the first checks, or for the quorum check, are left out at other times. */
+  readonly probes: (host: string, when?: Occasion) => Probe[]
   readonly observedFrom: (readings: ReadonlyMap<string, HostReading>) => S
+  /** Reads what needs further round trips, if these readings call for it. `observedFrom` includes it from then on. */
+  readonly readMore?: (
+    readings: ReadonlyMap<string, HostReading>,
+    hosts: { connections: ReadonlyMap<string, Connection>; signal: AbortSignal },
+  ) => Promise<void>
   /**
    * Prepares certificates and binaries on the controller, and returns the desired state. Only `apply` writes or
    * downloads. `compare` returns undefined if a change is certain, for example if there are no certificates yet.
@@ -120,6 +127,9 @@ export interface Provider<W, S, T = unknown> {
   /** The quorum check. Returns undefined if the member may be taken down. */
   readonly guard: (change: Change<S>, desired: W, observed: S) => Problem | undefined
 }
+
+/** The first two also serve the quorum check. */
+export type Occasion = 'before changes' | 'before a stop' | 'during changes'
 
 export interface Preparation<T = unknown> {
   purpose: 'compare' | 'plan' | 'apply'

@@ -1,7 +1,7 @@
 import { DeployError, exitCode } from '#base/errors.ts'
 import { runLocked } from './locked-run.ts'
 import { takeLocks } from './locks.ts'
-import { observe } from './observe.ts'
+import { observeWith } from './observe.ts'
 import { stageAt } from './plan.ts'
 import type { Stage, Provider } from './playbook.ts'
 import { refuse } from './refuse.ts'
@@ -13,9 +13,8 @@ export async function converge<W, S, T>(
   provider: Provider<W, S, T>,
   context: RunContext,
 ): Promise<Outcome<S>> {
-  const hosts = [...context.connections.keys()]
   const compareWithoutLocks = async (): Promise<Outcome<S> | undefined> => {
-    const observed = provider.observedFrom(await observe({ ...context, probes: provider.probes }, hosts))
+    const observed = await observeWith(provider, { ...context, probes: provider.probes })
     refuse(context, provider.check(observed))
     const desired = await provider.prepare(observed, { purpose: 'compare' })
     if (desired === undefined) return undefined

@@ -4,6 +4,7 @@ import type { Connection } from '#host/host.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { commandTimeout } from '#inventory/timeouts.ts'
+import { readStoredLists, withStoredLists } from './data/stored-member-list.ts'
 import { asFound } from './foreign/as-found.ts'
 import { readHost } from './parse/host.ts'
 import { etcdProbe, hostProbe } from './probe/host.ts'
@@ -32,11 +33,12 @@ export async function observeHosts(
   const timeoutMs = (host: string): number => Math.min(longestMs, commandTimeout(cluster)(host))
   const names = [...context.connections.keys()].filter((name) => cluster.nodes.some((node) => node.name === name))
   const readings = await observe({ ...context, probes, timeoutMs, concurrency: cluster.concurrency }, names)
-  const observed = withOneSide({
+  const read = {
     hosts: new Map(
       [...readings].map(([name, reading]) => [name, asFound(cluster, name, readHost(cluster, reading, moreOf(name)))]),
     ),
-  })
+  }
+  const observed = withOneSide(withStoredLists(read, await readStoredLists({ cluster, ...context }, read)))
   warnOfSides(context.emit, observed)
   return observed
 }

@@ -3,7 +3,14 @@ import type { Emit } from '#engine/events.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import type { NodeName } from '#inventory/model.ts'
 import { isLeader } from './members.ts'
-import { reachedHosts, withHost, type ObservedEtcd, type ObservedState, type ReachedHost } from './state.ts'
+import {
+  reachedHosts,
+  withHost,
+  type ObservedEtcd,
+  type ObservedState,
+  type ReachedHost,
+  type StoredList,
+} from './state.ts'
 
 /** The hosts whose members form one cluster. After a repair with etcd's own tools, there can be several. */
 export interface Side {
@@ -19,9 +26,9 @@ export interface Side {
 }
 
 /**
- * Groups the hosts by what their members report. The first side is the one that commands work with: that of the original
- * cluster, or else the largest. Hosts that have missed a restore by etcd-deploy have another marker, and are compared
- * only with each other. Of the markers of the hosts that are meant, a divided one counts, or else the most common one.
+ * Groups the hosts by what their members report, or have stored. The first side is the one that commands work with: that
+ * of the original cluster, or else the largest. Only hosts on which we have recorded the same cluster ID are compared, as
+ * the others have missed a restore. Among the hosts that are meant, it returns a group that has split, or else the largest.
  */
 export function sidesOf(observed: ObservedState, isMeant: (host: NodeName) => boolean = () => true): Side[] {
   const meant = sidesByMarker(observed).filter((sides) => sides.some(({ hosts }) => hosts.some(isMeant)))
@@ -80,6 +87,8 @@ interface Report {
   etcd: ObservedEtcd | undefined
   /** Empty unless a quorum has confirmed the list. */
   voters: string[]
+  /** Absent if a quorum has confirmed its list, or if its database was not read. */
+  stored: StoredList | undefined
 }
 
 function sidesByMarker(observed: ObservedState): Side[][] {
@@ -91,7 +100,9 @@ function sidesByMarker(observed: ObservedState): Side[][] {
 function sidesAmong(reports: readonly Report[]): Side[] {
   const groups: Report[][] = []
   // A member without a list joins the first group of its ID, which must be that with the longest list.
-  for (const report of reports.toSorted((a, b) => b.voters.length - a.voters.length)) {
+  const byList = (a: Report, b: Report): number =>
+    b.voters.length - a.voters.length || (b.stored?.voters.length ?? 0) - (a.stored?.voters.length ?? 0)
+  for (const report of reports.toSorted(byList)) {
     const group = groups.find((each) => each.every((other) => belongTogether(report, other)))
     if (group === undefined) groups.push([report])
     else group.push(report)
@@ -115,21 +126,36 @@ function reportOf(host: NodeName, on: ReachedHost): Report | undefined {
     memberId: (etcd?.status ?? on.logIds)?.memberId,
     etcd,
     voters,
+    stored: voters.length > 0 ? undefined : on.storedList,
   }
 }
 
 /** `--force-new-cluster` keeps the ID. A change of members between two answers never removes a majority. */
 function belongTogether(one: Report, other: Report): boolean {
-  const lacksMajority = (list: readonly string[], of: readonly string[]): boolean =>
-    list.length > 0 && of.filter((id) => !list.includes(id)).length >= quorumOf(of.length)
   // A restore with etcdutl's defaults gives the same IDs on every host.
   const areTwins = one.clusterId !== one.formedId && one.memberId !== undefined && one.memberId === other.memberId
   return (
     !areTwins &&
     one.clusterId === other.clusterId &&
     !lacksMajority(one.voters, other.voters) &&
-    !lacksMajority(other.voters, one.voters)
+    !lacksMajority(other.voters, one.voters) &&
+    !expels(one, other) &&
+    !expels(other, one)
   )
+}
+
+/**
+ * Whether a start with the stored list would end the other member. An ID never returns, so data that is only outdated
+ * has removed no serving voter. Between two stored lists, only one that lacks a majority shows a forced removal.
+ */
+function expels({ stored }: Report, other: Report): boolean {
+  if (stored === undefined) return false
+  if (other.stored === undefined) return other.voters.some((id) => stored.removed.includes(id))
+  return stored.removed.includes(other.memberId ?? '') && lacksMajority(stored.voters, other.stored.voters)
+}
+
+function lacksMajority(list: readonly string[], of: readonly string[]): boolean {
+  return list.length > 0 && of.filter((id) => !list.includes(id)).length >= quorumOf(of.length)
 }
 
 function sideOf(group: readonly Report[]): Side | undefined {

@@ -49,6 +49,8 @@ export interface ReachedHost {
   hasNoLog?: boolean | undefined
   /** The IDs in the log of the data directory. Not read if the member is ready, as it reports them itself. */
   logIds?: LogIds | undefined
+  /** The member list in the database. Read only around a stopped member: see `readStoredLists`. */
+  storedList?: StoredList | undefined
   /** Another unit file that uses our settings. Read only while our service has no process. */
   formerUnit?: string | undefined
   /** The file systems of the data and WAL directories, by directory. */
@@ -84,10 +86,19 @@ export interface ReachedHost {
   answers?: ReadonlyMap<string, Answer>
   /** Whether this host reaches the peer ports of the others. Empty if not checked. */
   peers: ReadonlyMap<NodeName, PeerReached>
+  /** The same for the quorum check, which also needs to know of a refused connection. */
+  peerPorts?: ReadonlyMap<NodeName, PeerPort>
   /** The addresses that this host finds for nodes whose peer address is a name. */
   peerAddresses?: ReadonlyMap<NodeName, string>
   /** The host's own firewall. Absent if not checked. */
   firewall?: ObservedFirewall | undefined
+}
+
+/** Member IDs. */
+export interface StoredList {
+  voters: readonly string[]
+  /** etcd rejects every message of these members, which then exit. */
+  removed: readonly string[]
 }
 
 export type UnloadedState = 'not-found' | 'masked'
@@ -103,6 +114,8 @@ export interface Answer {
  * the host has no route to the address.
  */
 export type PeerReached = 'open' | 'blocked' | 'rejected' | 'unroutable' | 'unresolved'
+
+export type PeerPort = PeerReached | 'refused'
 
 export type ObservedFirewall =
   | { kind: 'none' | 'ufw' | 'iptables' }

@@ -14,6 +14,7 @@ import { waysWithout } from './lost-host.ts'
 import { missingBinaries } from './missing-binaries.ts'
 import { networkProblems } from './network.ts'
 import { checkDataDirectory, foreignWrapper, pathProblems } from './paths.ts'
+import { peerLinkProblems, type LinkPurpose } from './peer-links.ts'
 import { serviceProblems } from './service.ts'
 import { settingsFitProblems } from './settings-fit.ts'
 import { recorderProblems, systemProblems } from './system.ts'
@@ -31,20 +32,29 @@ interface Purpose {
   isRestore?: boolean
   /** A restore has checked the data directories before it removed the units that named them. */
   ownsData?: boolean
+  /** The member that the run adds, and the one that it removes. */
+  joins?: NodeName | undefined
+  leaves?: NodeName | undefined
 }
 
 /** Every reason why a change of these hosts would fail, found before any change. */
 export function preflight(
   cluster: Cluster,
   observed: ObservedState,
-  { isFormed, on, command, keepsFiles = false, isRestore = false, ownsData = false }: Purpose,
+  { isFormed, on, command, keepsFiles = false, isRestore = false, ownsData = false, joins, leaves }: Purpose,
 ): Problem[] {
+  const names = cluster.nodes.map(({ name }) => name)
+  const links = {
+    targets: names.filter((name) => on?.has(name) !== false),
+    renewed: names.filter((name) => isRestore || name === joins),
+    changesMembers: (joins ?? leaves) !== undefined,
+  }
   return [
     ...cluster.nodes.flatMap((node) => {
       const host = reached(observed, node.name)
       const isChanged = on?.has(node.name) !== false
       if (host !== undefined)
-        return isChanged ? hostProblems(cluster, node, host, { observed, keepsFiles, ownsData }) : []
+        return isChanged ? hostProblems(cluster, node, host, { observed, keepsFiles, ownsData, links }) : []
       if (!isChanged) return asWarnings(unreachableProblems(node, observed, { forming: false }))
       const isMember = isFormed && mayBeMember(cluster, node, observed)
       return unreachableProblems(node, observed, {
@@ -74,7 +84,12 @@ function hostProblems(
   cluster: Cluster,
   node: Node,
   on: ReachedHost,
-  { observed, keepsFiles, ownsData }: { observed: ObservedState; keepsFiles: boolean; ownsData: boolean },
+  {
+    observed,
+    keepsFiles,
+    ownsData,
+    links,
+  }: { observed: ObservedState; keepsFiles: boolean; ownsData: boolean; links: LinkPurpose },
 ): Problem[] {
   const traces = checkForeignTraces(cluster, node.name, on)
   const foreign = traces.length > 0 ? traces : checkOtherEtcd(cluster, node, on)
@@ -84,7 +99,8 @@ function hostProblems(
   return [
     ...systemProblems(node, on),
     ...recorderProblems(node, on),
-    ...networkProblems(cluster, node, on, observed),
+    ...networkProblems(cluster, node, on),
+    ...peerLinkProblems(cluster, node, observed, links),
     ...(keepsFiles ? [] : foreignWrapper(cluster, node.name, on)),
     ...missingBinaries(cluster, node, on),
     ...pathProblems(cluster, node, on),

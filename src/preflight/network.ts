@@ -4,21 +4,13 @@ import type { Cluster, Node } from '#inventory/model.ts'
 import { listenersOf, type Listener } from '#inventory/network/listeners.ts'
 import { listensOf } from '#inventory/network/urls.ts'
 import { ownershipOf } from '#observe/foreign/ownership.ts'
-import { openingCommand } from '#observe/network/firewall.ts'
 import { absentAddresses } from '#observe/network/missing-addresses.ts'
 import { takenPorts } from '#observe/network/port-conflicts.ts'
-import { reached, type ReachedHost, type ObservedState } from '#observe/state.ts'
-import { leadsBack } from './addresses/loopback.ts'
-import { peerNameProblems } from './addresses/peer-names.ts'
+import type { ReachedHost } from '#observe/state.ts'
 
-/** Checks that the member can listen on its ports and addresses, and reach its peers. */
-export function networkProblems(cluster: Cluster, node: Node, on: ReachedHost, observed: ObservedState): Problem[] {
-  return [
-    ...portProblems(cluster, node, on),
-    ...addressProblems(node, on),
-    ...peerNameProblems(cluster, node, on, observed),
-    ...peerProblems(cluster, node, on, observed),
-  ]
+/** Checks that the member can listen on its ports and addresses. */
+export function networkProblems(cluster: Cluster, node: Node, on: ReachedHost): Problem[] {
+  return [...portProblems(cluster, node, on), ...addressProblems(node, on)]
 }
 
 /** Another etcd may run on the host, if it uses none of this member's ports, paths and units. */
@@ -76,70 +68,6 @@ function addressProblems(node: Node, on: ReachedHost): Problem[] {
       ]),
     ),
   ]
-}
-
-/** Skips unreachable peers, and peers that lack their own address: another check reports those. */
-function peerProblems(cluster: Cluster, node: Node, on: ReachedHost, observed: ObservedState): Problem[] {
-  const { name } = node
-  const isBehind = (other: string): boolean =>
-    cluster.nodes.some((there) => there.name === other && leadsBack(node, there))
-  return [...on.peers]
-    .filter(([other, state]) => (state !== 'open' || isBehind(other)) && hasItsAddress(cluster, other, observed))
-    .map(([other, state]) => {
-      const there = cluster.nodes.find((node) => node.name === other)
-      const peer = there?.peer
-      if (isBehind(other))
-        return errorOn(name, {
-          message: `${name} cannot reach ${other} at ${peer?.address}: this address leads back to ${name} itself`,
-          tried: 'compare the addresses in the inventory',
-          next: `set the address of ${other} to one at which the other hosts reach it`,
-        })
-      if (state === 'unresolved')
-        return errorOn(name, {
-          code: 'peer-name-unknown',
-          message: `${name} cannot resolve ${peer?.address}, the peer address of ${other}`,
-          tried: `getent ahosts ${peer?.address}`,
-          next: 'add the name to DNS or to /etc/hosts on all hosts, or correct it in the inventory',
-        })
-      if (state === 'unroutable')
-        return errorOn(name, {
-          code: 'peer-no-route',
-          message: `${name} has no route to ${peer?.address}, the peer address of ${other}`,
-          tried: `connect to ${peer?.address}:${peer?.port} from ${name}`,
-          next: `compare \`ip route\` on ${name} with the address; if the hosts have both, use their IPv4 or their IPv6 addresses for all`,
-        })
-      const on = reached(observed, other)
-      return errorOn(name, {
-        code: 'peer-port-blocked',
-        message: `${name} cannot connect to the peer port of ${other}: ${
-          state === 'rejected' ? 'a firewall rejects it' : 'no answer, so it is probably blocked'
-        }`,
-        tried: `connect to ${peer?.address}:${peer?.port} from ${name}`,
-        answered:
-          state === 'rejected'
-            ? 'No route to host (a free port would refuse)'
-            : 'nothing within 2 s (a free port would refuse at once)',
-        next: there === undefined || on === undefined ? [] : waysToOpen(there, on),
-      })
-    })
-}
-
-function hasItsAddress(cluster: Cluster, name: string, observed: ObservedState): boolean {
-  const [node, host] = [cluster.nodes.find((each) => each.name === name), reached(observed, name)]
-  return node !== undefined && host !== undefined && absentAddresses([node.peer.listen], host).length === 0
-}
-
-/** etcd-deploy never changes a firewall; it only shows the command that opens the port. */
-function waysToOpen(there: Node, on: ReachedHost): string[] {
-  const opening = openingCommand(there, on)
-  const port = `open TCP port ${there.peer.port} on ${there.name} for all members`
-  if (opening !== undefined)
-    return [`${port}; ${opening.firewall} is active there: ${opening.command}`, 'then run the same command again']
-  if (on.firewall?.kind === 'none')
-    return [
-      `${port}: no firewall is active on the host itself, so check the network between the hosts (security group, router)`,
-    ]
-  return [`${port} (firewall, security group)`]
 }
 
 /** A member that systemd keeps restarting may show ports but no process, as these are read one after the other. */

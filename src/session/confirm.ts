@@ -3,8 +3,9 @@ import { refuseUnlessAllowed } from '#engine/refuse.ts'
 import type { NodeName } from '#inventory/model.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
 import { isHealthy } from '#observe/members.ts'
+import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
-import { guard, guardWhileCorrupt } from '#preflight/quorum/restart.ts'
+import { guard, guardDespiteDowntime } from '#preflight/quorum/restart.ts'
 import type { AskPerson } from '#ui/ask.ts'
 import type { ChangeOptions } from './options.ts'
 import type { Session } from './session.ts'
@@ -27,18 +28,21 @@ export async function confirmedOr(
   if (!isConfirmed) throw refusal
 }
 
+type Asking = Pick<Session, 'cluster' | 'ask' | 'connections' | 'signal'>
+
 /** Runs the quorum check before the first change. The engine repeats it before each restart. */
 export async function confirmQuorumImpact(
-  { cluster, ask }: Pick<Session, 'cluster' | 'ask'>,
+  session: Asking,
   options: ChangeOptions,
-  { names, why }: { names: readonly NodeName[]; why: string },
-  observed: ObservedState,
+  { names, ...about }: { names: readonly NodeName[]; why: string; keepsProcess?: boolean },
+  before: ObservedState,
 ): Promise<void> {
-  for (const name of names) {
-    if (!isHealthy(reached(observed, name))) continue
-    const restart = { host: name, what: 'restart the member', why, takesDown: name }
-    const refusal =
-      options.allowDowntime === true ? guardWhileCorrupt(restart, observed) : guard(cluster, restart, observed)
+  const { cluster, ask } = session
+  const healthy = names.filter((name) => isHealthy(reached(before, name)))
+  const observed = healthy.length === 0 ? before : await withPeerPorts(session, before)
+  for (const name of healthy) {
+    const restart = { ...about, host: name, what: 'restart the member', takesDown: name }
+    const refusal = (options.allowDowntime === true ? guardDespiteDowntime : guard)(cluster, restart, observed)
     if (refusal === undefined) continue
     await refuseUnlessAllowed(ask, refusal)
     options.allowDowntime = true
@@ -50,7 +54,7 @@ export async function confirmQuorumImpact(
  * so only the engine checks the quorum.
  */
 export async function confirmRestarts(
-  session: Pick<Session, 'cluster' | 'ask'>,
+  session: Asking,
   options: ChangeOptions,
   why: string,
   observed: ObservedState,

@@ -2,6 +2,7 @@ import { describeDifferences, runsAsDesired } from '#desired/compare-process.ts'
 import { diffOf, differing, withInstalled, type DesiredFile } from '#desired/file.ts'
 import { startFiles, type DesiredMember, type DesiredState, type EtcdChange, type EtcdStep } from '#desired/state.ts'
 import { hasQuorum, isHealthy, isLeader, memberArguments, successorsOf, turnOf } from '#observe/members.ts'
+import { undialable } from '#observe/network/broken-links.ts'
 import { namedAddresses, peersToReach, reachesPeers } from '#observe/network/peer-connections.ts'
 import { reachedHosts, withHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { restartMember } from './scripts/start-and-restart.ts'
@@ -92,7 +93,7 @@ function restartChange(
         transferee,
         replaced.map((file) => file.path).join(' '),
         ...memberArguments(cluster, member.node),
-        peersToReach(observed, host),
+        peersToReach(observed, host, undialable(cluster, host, observed)),
         namedAddresses(cluster, on),
       ],
       files: replaced,

@@ -1,9 +1,10 @@
 import { shellFile } from '#base/shell-file.ts'
 import type { EtcdChange, HostsStep } from '#desired/state.ts'
-import { arithmeticOf, quorumOf } from '#etcd/quorum.ts'
+import { arithmeticOf, quorumOf, votesWithout } from '#etcd/quorum.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
 import { isLeader, successorsOf, turnOf, voters } from '#observe/members.ts'
+import { linkedVoters } from '#observe/network/broken-links.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { hostChange, stopped } from './host-change.ts'
 import { memberState } from './scripts/startup-failure.ts'
@@ -54,13 +55,11 @@ export function arithmeticWithout(
   observed: ObservedState,
   stopping: ReadonlySet<NodeName>,
 ): string | undefined {
-  const all = voters(cluster, observed)
-  const needed = quorumOf(all.length)
-  const healthy = all.filter(({ health }) => health === 'healthy')
-  const left = healthy.filter(({ name }) => !stopping.has(name)).length
+  const all = linkedVoters(cluster, observed)
   // Stopping only unhealthy members loses no vote, even if the cluster already lacks quorum.
-  if (left >= needed || left === healthy.length) return undefined
-  return arithmeticOf([...stopping].join(' and '), all, left, needed)
+  const losesVote = all.some(({ name, health }) => stopping.has(name) && health === 'healthy')
+  if (!losesVote || votesWithout([...stopping], all) >= quorumOf(all.length)) return undefined
+  return arithmeticOf([...stopping], all)
 }
 
 function stopChange(

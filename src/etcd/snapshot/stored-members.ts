@@ -7,6 +7,8 @@ import { bucketsOf } from './snapshot-contents.ts'
 
 export interface StoredMembers {
   members: MemberEntry[]
+  /** The IDs of removed members. */
+  removed: string[]
   /** The last entry of the raft log that this database has applied. */
   index: bigint
 }
@@ -14,10 +16,12 @@ export interface StoredMembers {
 /** Reads only a few pages. Throws `BrokenDatabase`. */
 export function storedMembers(read: ReadBytes, sizeBytes: number): StoredMembers {
   const database = new Database(read, readMeta(read, sizeBytes))
-  const stored: StoredMembers = { members: [], index: 0n }
-  for (const { name, bucket } of bucketsOf(database).filter((each) => ['members', 'meta'].includes(each.name)))
+  const stored: StoredMembers = { members: [], removed: [], index: 0n }
+  const buckets = bucketsOf(database).filter(({ name }) => ['members', 'members_removed', 'meta'].includes(name))
+  for (const { name, bucket } of buckets)
     database.each(bucket, ({ key, sizeBytes: size, value }) => {
       if (key.toString() === 'consistent_index' && size === 8) stored.index = whole(size, value).readBigUInt64BE()
+      if (name === 'members_removed') stored.removed.push(key.toString())
       if (name !== 'members') return
       const member = size > 65_536 ? undefined : parseStoredMember(whole(size, value).toString())
       if (member === undefined || stored.members.length >= 1000) throw new BrokenDatabase('its member list is damaged')

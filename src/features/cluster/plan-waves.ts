@@ -1,4 +1,4 @@
-import { observe } from '#engine/observe.ts'
+import { observeWith } from '#engine/observe.ts'
 import { allWaves, narrow, type Wave } from '#engine/plan.ts'
 import type { Stage, Provider } from '#engine/playbook.ts'
 import { refuse } from '#engine/refuse.ts'
@@ -14,7 +14,7 @@ export async function planWaves<W, S, T>(
   stages: readonly Stage<W, S, T>[],
 ): Promise<{ observed: S; waves: Wave<S>[] }> {
   const context = { ...contextOf(session), probes: provider.probes }
-  const observed = provider.observedFrom(await observe(context, [...session.connections.keys()]))
+  const observed = await observeWith(provider, context)
   refuse(session, provider.check(observed))
   const desired = await provider.prepare(observed, { purpose: 'plan' })
   if (desired === undefined) throw new Error('nothing was prepared')

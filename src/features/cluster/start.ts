@@ -8,6 +8,7 @@ import type { Cluster, NodeName } from '#inventory/model.ts'
 import { activeAlarms } from '#observe/active-alarms.ts'
 import { quotaNow, wouldRaiseAlarm } from '#observe/data/stored-database.ts'
 import { hasQuorum, isHealthy, memberList } from '#observe/members.ts'
+import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { newNodes } from '#observe/new-nodes.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { notAMember } from '#preflight/members/membership.ts'
@@ -42,11 +43,16 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
     if (targets.size === 0) refuse(session, notStartable(session, notInstalled, observed))
     refuse(session, checkStartQuorum(await withoutUnrecorded(session, observed), observed, targets))
     const { default: playbook } = await import('../../../playbooks/start.ts')
-    const { observed: after } = await runStages({ ...session, on: targets }, playbook.stages, options, {
-      ...change,
-      scope: presentFiles,
-      withoutUnreachable: true,
-    })
+    const { observed: after } = await runStages(
+      { ...session, on: await withoutCutOff(session, targets, observed) },
+      playbook.stages,
+      options,
+      {
+        ...change,
+        scope: presentFiles,
+        withoutUnreachable: true,
+      },
+    )
     const absent = unreachable(connections).filter((name) => targets.has(name))
     const [unhealthy] = [...targets].filter((name) => !absent.includes(name) && !isHealthy(reached(after, name)))
     if (unhealthy !== undefined)
@@ -76,6 +82,21 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
     })
   }
   return withSession({ command: 'start', reachAlso: recordedMovingHosts }, options, work)
+}
+
+/** A member that runs, but cannot reach a peer, may never become healthy. Beside a stopped one, it is not waited for. */
+async function withoutCutOff(
+  session: Session,
+  targets: ReadonlySet<NodeName>,
+  observed: ObservedState,
+): Promise<ReadonlySet<NodeName>> {
+  const hosts = reachedHosts(observed).filter(([name, on]) => targets.has(name) && !isHealthy(on))
+  const waiting = hosts.filter(([, on]) => on.unit.active === 'active').map(([name]) => name)
+  if (waiting.length === 0 || waiting.length === hosts.length) return targets
+  const linked = await withPeerPorts(session, observed)
+  const isCutOff = (name: NodeName): boolean =>
+    [...(reached(linked, name)?.peerPorts?.values() ?? [])].some((port) => port !== 'open' && port !== 'refused')
+  return new Set([...targets].filter((name) => !waiting.includes(name) || !isCutOff(name)))
 }
 
 /** A new node is no failure, unless `--on` names it. */

@@ -2,18 +2,21 @@ import { DeployError, exitCode, refusedError, type ExitCode } from '#base/errors
 import { suggest } from '#base/suggest.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
-import { refuse } from '#engine/refuse.ts'
+import { refuse, refuseUnlessAllowed } from '#engine/refuse.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { observeAfterElection } from '#observe/after-election.ts'
 import { checkForeignTraces } from '#observe/foreign/traces.ts'
 import { identityProblems, targetProblems } from '#observe/identity.ts'
 import { hasQuorum } from '#observe/members.ts'
+import { failedLinks } from '#observe/network/broken-links.ts'
+import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { withAllSides } from '#observe/sides.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { vacantHostProblem, vacantHosts } from '#observe/vacant-hosts.ts'
 import { checkDeletedData } from '#preflight/data/deleted.ts'
 import { memberText, unlistedAdvice, unlistedMembers, type UnlistedMember } from '#preflight/members/unlisted.ts'
-import { checkStopWhileCorrupt } from '#preflight/quorum/restart.ts'
+import { checkRejoin } from '#preflight/quorum/rejoin.ts'
+import { checkStopWhileCorrupt, repairLinks } from '#preflight/quorum/restart.ts'
 import { confirmedOr, notConfirmed } from '#session/confirm.ts'
 import { unreachable } from '#session/connect.ts'
 import type { ChangeOptions } from '#session/options.ts'
@@ -31,7 +34,11 @@ export function stop(options: ChangeOptions): Promise<ExitCode> {
     const whole = targets.size === cluster.nodes.length && unlisted.length === 0
     if (options.allowDowntime !== true) {
       if (whole) await confirmFullStop(session, observed)
-      else await confirmPartialStop(session, targets, { observed, unlisted })
+      else {
+        const linked = await withPeerPorts(session, observed)
+        await confirmPartialStop(session, targets, { observed: linked, unlisted })
+        if (await confirmStranded(session, targets, linked)) options.allowDowntime = true
+      }
     }
     const { default: playbook } = await import('../../../playbooks/stop.ts')
     const provider = stopProvider(cluster, targets, await session.state.record.read())
@@ -77,7 +84,11 @@ async function confirmPartialStop(
         message: `the cluster would lose its quorum without ${names}${incomplete && `: ${incomplete}`}`,
         tried: 'count the remaining voters',
         answered: arithmetic,
-        next: [...additions, 'stop fewer members at a time', 'or accept the downtime with --allow-downtime'],
+        next: [
+          ...additions,
+          failedLinks(cluster, observed).length > 0 ? repairLinks() : 'stop fewer members at a time',
+          'or accept the downtime with --allow-downtime',
+        ],
       }),
     )
   else if (on === undefined && unlisted.length > 0)
@@ -90,6 +101,17 @@ async function confirmPartialStop(
         next: [...additions, `or stop only ${names}: --yes`],
       }),
     )
+}
+
+/** Asks before the first stop if one of the members could not join again. Returns true if the user has accepted that. */
+async function confirmStranded(
+  { cluster, ask }: Session,
+  targets: ReadonlySet<NodeName>,
+  observed: ObservedState,
+): Promise<boolean> {
+  const [stranded] = [...targets].flatMap((name) => checkRejoin(cluster, name, observed) ?? [])
+  if (stranded !== undefined) await refuseUnlessAllowed(ask, { ...stranded, allowedBy: '--allow-downtime' })
+  return stranded !== undefined
 }
 
 /** Returns the reasons why the quorum of the remaining members cannot be computed. */

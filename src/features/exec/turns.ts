@@ -2,13 +2,15 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import type { DesiredState, EtcdChange } from '#desired/state.ts'
 import { endIntent, writeRecord, type Intent } from '#engine/intent.ts'
-import { observe } from '#engine/observe.ts'
+import { observeWith } from '#engine/observe.ts'
 import { refuse } from '#engine/refuse.ts'
-import type { Cluster, Node } from '#inventory/model.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
+import { areAllHealthy } from '#observe/all-healthy.ts'
 import { stateOfMember } from '#observe/member-state.ts'
 import { hasQuorum, memberArguments } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { replacement } from '#preflight/data/replacement.ts'
+import { checkOneCluster } from '#preflight/members/sides.ts'
 import { checkUnfinished, recordedOperation } from '#preflight/unfinished.ts'
 import { confirmQuorumImpact } from '#session/confirm.ts'
 import type { ChangeOptions } from '#session/options.ts'
@@ -41,10 +43,11 @@ export async function takeTurns(run: Rolling): Promise<void> {
   const check = async () => {
     const observed = await observeSettled(run)
     const desired = await refuseUnfit(run, observed)
-    const [name] = hostsLeft(job, observed)
-    if (name !== undefined)
-      await confirmQuorumImpact(session, options, { names: [name], why: 'exec --rolling' }, observed)
-    return { observed, desired, node: session.cluster.nodes.find((node) => node.name === name) }
+    const left = hostsLeft(job, observed)
+    // While a member is stopped for its turn, the later turns cannot be judged.
+    const names = areAllHealthy(session.cluster, observed) ? left : left.slice(0, 1)
+    await confirmQuorumImpact(session, options, { names, why: 'exec --rolling' }, observed)
+    return { observed, desired, node: session.cluster.nodes.find((node) => node.name === left[0]) }
   }
   await check()
   await writeRecord(intent, contextOf(session))
@@ -100,6 +103,7 @@ async function takeTurn(run: Rolling, node: Node, desired: DesiredState, observe
     await afterFailure(run, node, observed).catch(() => {})
     throw error
   }
+  if (job.words.length > 0) await refuseOtherSide(run, name)
   await hosts.apply([startChange(cluster, node, observed), mark('done')])
   session.restarted.add(name)
 }
@@ -112,11 +116,21 @@ const afterCommand = { always: 'must-reboot', 'if-needed': 'may-reboot', never: 
  */
 async function afterFailure(run: Rolling, node: Node, before: ObservedState): Promise<void> {
   const { cluster, restarted } = run.hosts.session
+  await refuseOtherSide(run, node.name)
   await run.hosts.apply([startChange(cluster, node, before)])
   restarted.add(node.name)
   const observed = await observeAll(run)
   const untouched = reachedHosts(observed).filter(([name]) => ['waits', 'must-run'].includes(phaseOf(observed, name)))
   if (untouched.length === cluster.nodes.length) await end(run, observed)
+}
+
+/** The user's command may have changed the data of the stopped member. */
+async function refuseOtherSide(run: Rolling, name: NodeName): Promise<void> {
+  const { session } = run.hosts
+  refuse(
+    session,
+    checkOneCluster(session.cluster, await observeAll(run), (host) => host === name),
+  )
 }
 
 /** The marks outlive the record: with a record and without marks, the command would run on all hosts again. */
@@ -132,7 +146,7 @@ async function observeAll({ hosts: { session }, intent }: Rolling): Promise<Obse
     ...provider.probes(host, 'during changes'),
     markProbe(session.cluster, intent.operation),
   ]
-  return provider.observedFrom(await observe({ ...contextOf(session), probes }, [...session.connections.keys()]))
+  return observeWith(provider, { ...contextOf(session), probes })
 }
 
 /** Members that run get some time to become healthy, as after an election. */

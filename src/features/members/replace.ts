@@ -19,6 +19,7 @@ import { observeAfterElection } from '#observe/after-election.ts'
 import { compareHashes } from '#observe/integrity/compare-hashes.ts'
 import { readHashes } from '#observe/integrity/read-hashes.ts'
 import { isHealthy, isRemoved, memberList } from '#observe/members.ts'
+import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { hostsOf } from '#observe/new-nodes.ts'
 import { sidesOf, sidesText } from '#observe/sides.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
@@ -229,7 +230,7 @@ async function problemsOf(
 ): Promise<Problem[]> {
   const cluster = join.setUpFor(session.cluster)
   const refused = await firstProblems([
-    () => checkQuorumToReplace(cluster, name, observed),
+    async () => checkQuorumToReplace(cluster, name, await withPeerPorts(session, observed)),
     () => checkMoves(cluster, moves, observed),
     () => checkOwnSshAddress(nodeNamed(cluster, name), moves, observed),
   ])

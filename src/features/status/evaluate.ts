@@ -1,5 +1,5 @@
 import { suggestionsIn, type Suggesting } from '#base/suggest.ts'
-import { failuresSurvived, quorumOf, type Voter } from '#etcd/quorum.ts'
+import { failuresSurvived, neededForLinks, quorumOf, type Voter } from '#etcd/quorum.ts'
 import { quotaOf } from '#etcd/quota.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
@@ -7,16 +7,18 @@ import { alarmStatus, clusterAlarms } from '#observe/cluster-alarms.ts'
 import { hasMemberData } from '#observe/data/member-data.ts'
 import { ownershipOf } from '#observe/foreign/ownership.ts'
 import { memberCertificates } from '#observe/member-certificates.ts'
+import { cutLinks } from '#observe/network/broken-links.ts'
 import { sidesOf } from '#observe/sides.ts'
 import { reached, reachedHosts, type ReachedHost } from '#observe/state.ts'
+import { droppedNodes } from '#preflight/data/newer.ts'
 import { isRestore } from '#preflight/typed-operation.ts'
 import type { StatusSection } from '#session/status-section.ts'
 import { noColors } from '#ui/colors.ts'
 import { judge, votes, type Judged } from './health.ts'
-import { brokenLinks, links } from './links.ts'
+import { brokenLinks, links, withoutFutileRestart } from './links.ts'
 import { loginWarnings } from './login.ts'
 import { memberReadings, type MemberReading } from './member-reading.ts'
-import type { ClusterStatus, DriftStatus, MemberStatus, QuorumStatus, SectionsJson } from './model.ts'
+import type { BrokenLink, ClusterStatus, DriftStatus, MemberStatus, QuorumStatus, SectionsJson } from './model.ts'
 import { operationStatus } from './operation.ts'
 import type { StatusReading } from './reading.ts'
 
@@ -34,6 +36,7 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
   }
   const members = judged.map(({ member, verdict }) => memberStatus(reading, readings, { member, verdict, ...whole }))
   const clusterId = readings.map((member) => member.status?.clusterId).find((id) => id !== undefined)
+  const broken = brokenLinks(members.filter(({ name }) => reached(reading.observed, name)?.apart === undefined))
   const parts = sections.map((section) => section.evaluate({ ...reading, clusterId }, reading.ofSections?.get(section)))
   const logins = loginWarnings(reading)
   const warnings = [...logins, ...reading.warnings, ...parts.flatMap((part) => part.warnings ?? [])]
@@ -45,10 +48,10 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     clusterId: clusterId ?? null,
     deployed: isDeployed(reading),
     ...sidesStatus(reading),
-    quorum: quorumStatus(judged, reading.recordedVoters),
+    quorum: quorumStatus(judged, [...broken, ...cutLinks(cluster, reading.observed)], reading.recordedVoters),
     raftTerm: numberOrNull(whole.term),
     revision: numberOrNull(whole.revision),
-    members,
+    members: members.map((member) => withoutFutileRestart(member, broken)),
     alarms:
       reading.asked?.alarms === undefined
         ? null
@@ -58,7 +61,7 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
             readings.some(({ listKnown }) => listKnown) ? members : undefined,
           ),
     ...(reading.integrity && { integrity: reading.integrity }),
-    brokenLinks: brokenLinks(members.filter(({ name }) => reached(reading.observed, name)?.apart === undefined)),
+    brokenLinks: broken,
     operation: operationStatus(reading),
     drift: driftStatus(reading, logins),
     ...(Object.assign({}, ...parts.map(({ json }) => json)) as SectionsJson),
@@ -67,14 +70,24 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
   return { ...status, ...adviceOf(status, sections), exitCode: exitCodeFor(status, sections) }
 }
 
-function sidesStatus({ observed }: StatusReading): Pick<ClusterStatus, 'sides'> {
+function sidesStatus({ cluster, observed }: StatusReading): Pick<ClusterStatus, 'sides'> {
   const sides = sidesOf(observed).map(({ hosts, clusterId, revision, takesWrites }) => ({
     hosts,
     clusterId,
     revision,
     takesWrites,
   }))
-  return sides.length > 1 ? { sides } : {}
+  const [serving] = sides
+  const dropped = droppedNodes(cluster, observed)
+  if (sides.length > 1 || serving === undefined || dropped.length === 0) return sides.length > 1 ? { sides } : {}
+  // A forced start has ended the other members, whose data is still that of the whole cluster.
+  const hosts = serving.hosts.filter((host) => !dropped.includes(host))
+  return {
+    sides: [
+      { ...serving, hosts },
+      { ...serving, hosts: dropped, revision: null, takesWrites: false },
+    ],
+  }
 }
 
 /** The keys of a section have only facts, such as a backup that is due. Its advice is in its lines. */
@@ -150,6 +163,7 @@ function roleOf({ status, entry, host }: MemberReading, term: bigint | undefined
  */
 function quorumStatus(
   judged: readonly { member: MemberReading; verdict: Judged }[],
+  cut: readonly Pick<BrokenLink, 'from' | 'to'>[],
   recorded: readonly string[] = [],
 ): QuorumStatus {
   const voting = judged.filter(({ member: { listKnown, entry, node, status, isNoMemberYet } }) =>
@@ -158,9 +172,11 @@ function quorumStatus(
   const shown = voting.map(({ member, verdict }): Voter => ({
     name: member.name,
     health: votes(verdict) ? 'healthy' : 'unknown',
+    cutFrom: cut.filter(({ from }) => from === member.name).map(({ to }) => to),
   }))
   const leftOut = recorded.filter((name) => !judged.some(({ member }) => member.name === name))
   const voters = [...shown, ...leftOut.map((name): Voter => ({ name, health: 'unknown' }))]
+  const critical = neededForLinks(voters)
   const unknown = voting.filter(({ verdict }) => verdict.health === 'unreachable').length + leftOut.length
   return {
     voters: voters.length,
@@ -168,6 +184,7 @@ function quorumStatus(
     ...(unknown > 0 && { unknown }),
     needed: quorumOf(voters.length),
     survives: failuresSurvived(voters),
+    ...(critical.length > 0 && { critical }),
   }
 }
 

@@ -1,3 +1,4 @@
+import { suggest } from '#base/suggest.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
 import { isConnectedTo } from '#observe/network/peer-connections.ts'
 import { apartText } from '#observe/sides.ts'
@@ -47,6 +48,13 @@ export function brokenLinks(members: readonly Pick<MemberStatus, 'name' | 'links
       return [{ from: name, to, otherWay: other.links?.find((link) => link.to === name)?.up ?? null }]
     }),
   )
+}
+
+/** A member that does not reach the leader recovers by itself once the link works, and not by a restart. */
+export function withoutFutileRestart(member: MemberStatus, broken: readonly BrokenLink[]): MemberStatus {
+  const isCut = broken.some(({ from, otherWay }) => from === member.name && otherWay === false)
+  const restart = suggest`restart --on ${member.name}`
+  return isCut ? { ...member, next: member.next.filter((line) => line !== restart) } : member
 }
 
 const runs: ReadonlySet<MemberStatus['health']> = new Set(['healthy', 'alarm', 'unhealthy'])

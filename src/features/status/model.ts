@@ -89,8 +89,10 @@ export interface QuorumStatus {
   unknown?: number
   /** The votes that a write needs. */
   needed: number
-  /** The number of voters that can fail before writes stop. If negative, that many are already missing. */
+  /** The number of voters that can fail before writes stop, over the links that work. If negative, that many are already missing. */
   survives: number
+  /** The voters that must not fail, because links between the others are down. Absent if there are none. */
+  critical?: string[]
 }
 
 export interface MemberStatus extends Suggesting {

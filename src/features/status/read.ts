@@ -47,6 +47,7 @@ import { observeDrift, currentStage, type ObservedDrift, type OperationProgress 
 import { downgradeWarnings } from './enabled-downgrade.ts'
 import { historyWarnings } from './history.ts'
 import { urlsToAsk } from './member-reading.ts'
+import { readPeerNames } from './peer-names.ts'
 import type { StatusReading } from './reading.ts'
 import { recordedVoters } from './recorded-voters.ts'
 import { readSections, type SectionReadings } from './sections.ts'
@@ -81,7 +82,7 @@ export async function readStatus(
   }
   const context = { ...session, cluster }
   const { unfinished, observed, provider, progress } = await duringOperation(context, first, { operation, pki })
-  const [asked, journals, rejected, ofHosts, endedStates, drift, live, known] = await Promise.all([
+  const [asked, journals, rejected, ofHosts, endedStates, drift, live, known, names] = await Promise.all([
     ask(context, observed, ended),
     readJournals(context, observed),
     readRejectedSources(context, observed, wire),
@@ -97,6 +98,7 @@ export async function readStatus(
       ),
     unfinished && liveRun({ ...session, fence: { dir: layoutOf(cluster).lockDir, holder: '' } }),
     unfinished === undefined ? membersWithoutQuorum(context, observed) : undefined,
+    readPeerNames(context, observed),
   ])
   // These operations change the members before their record in `pki/`.
   const changesMembers = operationNodes(unfinished).length > 0 || isRestore(unfinished)
@@ -118,6 +120,7 @@ export async function readStatus(
     ...warnings.map(warningOf),
     ...downgradeWarnings(cluster, observed, unfinished),
     ...ofEnded,
+    ...names,
   ]
   return {
     cluster,

@@ -5,6 +5,7 @@ import type { ObserveContext } from '../hosts.ts'
 import { matchMembers } from '../match-members.ts'
 import { isHealthy, memberList } from '../members.ts'
 import { reached, reachedHosts, type ObservedState } from '../state.ts'
+import { storedMemberList } from './stored-member-list.ts'
 
 export interface KnownMember extends MemberEntry {
   /** Undefined if the inventory lacks it. */
@@ -23,10 +24,8 @@ export async function membersWithoutQuorum(
 ): Promise<KnownMember[] | undefined> {
   const { cluster } = context
   if (reachedHosts(observed).some(([, on]) => isHealthy(on))) return undefined
-  // Loaded on demand, as `up` and `status` rarely need to read a database.
-  const stored = async () => (await import('./stored-member-list.ts')).storedMemberList(context, observed)
   const listed = memberList(observed)
-  const members = withNodes(cluster, listed ?? (await stored()), observed)
+  const members = withNodes(cluster, listed ?? (await storedMemberList(context, observed)), observed)
   // Older releases work with another copy of the list. Their databases can have members that were removed long ago.
   const isCurrent = listed !== undefined || atLeast(cluster.version, '3.5.26')
   return members.length > 0 && (isCurrent || unstartedVoters(members).length > 0) ? members : undefined

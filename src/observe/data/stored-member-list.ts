@@ -1,19 +1,76 @@
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
-import { storedMembers } from '#etcd/snapshot/stored-members.ts'
+import type { StoredMembers } from '#etcd/snapshot/stored-members.ts'
+import type { Connection } from '#host/host.ts'
+import type { NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import type { ObserveContext } from '../hosts.ts'
-import { reachedHosts, type ObservedState } from '../state.ts'
+import { isHealthy } from '../members.ts'
+import { reachedHosts, withHost, type ObservedState, type ReachedHost, type StoredList } from '../state.ts'
 import { hasWholeMember } from './member-data.ts'
-import { readOnHost, unlessFailing } from './read-pages.ts'
 import { databaseFile } from './stored-database.ts'
 
+type Context = Pick<ObserveContext, 'cluster' | 'connections' | 'signal'>
+export type StoredLists = ReadonlyMap<NodeName, StoredList | undefined>
+
 /** Returns the member list of the newest database that can be read. */
-export async function storedMemberList(context: ObserveContext, observed: ObservedState): Promise<MemberEntry[]> {
-  const lists = reachedHosts(observed).map(async ([host, on]) => {
-    const own = clusterOn(context.cluster, host)
-    if (on.apart !== undefined || !hasWholeMember(own, on)) return []
-    const file = { host, path: databaseFile(own), sizeBytes: Infinity }
-    return (await unlessFailing(context, readOnHost(context, file, storedMembers))) ?? []
+export async function storedMemberList(context: Context, observed: ObservedState): Promise<MemberEntry[]> {
+  const hosts = withData(context, observed).filter(([, on]) => on.apart === undefined)
+  const lists = await Promise.all(hosts.map(async ([host, on]) => (await readMembers(context, host, on)) ?? []))
+  return lists.flat().toSorted((a, b) => Number(b.index - a.index))[0]?.members ?? []
+}
+
+/**
+ * Reads the member lists in the data of stopped members, which show whether these may start. If no member serves, it
+ * also reads those of the running ones, which do not report a list then.
+ */
+export async function readStoredLists(context: Context, observed: ObservedState): Promise<StoredLists> {
+  const all = withData(context, observed).filter(([, on]) => on.formed !== undefined)
+  const stopped = all.filter(([, on]) => isIdle(on))
+  if (stopped.length === 0 || all.length === 1) return new Map()
+  const lists = (all.some(([, on]) => isHealthy(on)) ? stopped : all).map(async ([host, on]) => {
+    const stored = await readMembers(context, host, on)
+    return [host, stored && listOf(stored)] as const
   })
-  return (await Promise.all(lists)).flat().toSorted((a, b) => Number(b.index - a.index))[0]?.members ?? []
+  return new Map(await Promise.all(lists))
+}
+
+export function withStoredLists(observed: ObservedState, lists: StoredLists): ObservedState {
+  return [...lists].reduce((state, [host, storedList]) => withHost(state, host, () => ({ storedList })), observed)
+}
+
+/** A member of another tool has no process of our unit, but runs. */
+function isIdle({ process, others }: ReachedHost): boolean {
+  return process === undefined && others.every(({ folders }) => folders.length === 0)
+}
+
+function withData({ cluster }: Context, observed: ObservedState): [NodeName, ReachedHost][] {
+  return reachedHosts(observed).filter(([host, on]) => hasWholeMember(clusterOn(cluster, host), on))
+}
+
+/** The databases of older releases can list members that were removed long ago, or as removed those that are back. */
+function listOf({ members, removed }: StoredMembers): StoredList {
+  return {
+    voters: members.filter(({ isLearner }) => !isLearner).map(({ id }) => id),
+    removed: removed.filter((id) => members.every((member) => member.id !== id)),
+  }
+}
+
+/** Each reading takes several round trips, and a run reads the hosts before each wave. */
+const cache = new WeakMap<Connection, { stamp: string; stored: StoredMembers | undefined }>()
+
+async function readMembers(context: Context, host: NodeName, on: ReachedHost): Promise<StoredMembers | undefined> {
+  const connection = context.connections.get(host)
+  if (connection === undefined) return undefined
+  const path = databaseFile(clusterOn(context.cluster, host))
+  const stamp = JSON.stringify([path, on.files.get(path), on.logIds])
+  const cached = cache.get(connection)
+  if (cached?.stamp === stamp) return cached.stored
+  // Loaded on demand, as `up` and `status` rarely need to read a database.
+  const [{ readOnHost, unlessFailing }, { storedMembers }] = await Promise.all([
+    import('./read-pages.ts'),
+    import('#etcd/snapshot/stored-members.ts'),
+  ])
+  const stored = await unlessFailing(context, readOnHost(context, { host, path, sizeBytes: Infinity }, storedMembers))
+  cache.set(connection, { stamp, stored })
+  return stored
 }

@@ -10,14 +10,14 @@ import { reached, reachedHosts, type ReachedHost, type ObservedState } from '../
 
 /**
  * The healthy members that a restarted member must reach, for `reach_peers`: `NAME=ENDS`, where ENDS matches the
- * addresses at which etcd dials them, in the format of /proc/net/tcp. Members that are down, or that no other member
- * reaches, are omitted, so that they do not block restarts.
+ * addresses at which etcd dials them, in the format of /proc/net/tcp. Members that are down, that no other member
+ * reaches, or that are in `cutOff`, are omitted, so that they do not block restarts.
  */
-export function peersToReach(observed: ObservedState, host: NodeName): string {
+export function peersToReach(observed: ObservedState, host: NodeName, cutOff: readonly NodeName[] = []): string {
   const on = reached(observed, host)
   const members = memberList(observed) ?? []
   return reachedHosts(observed)
-    .filter(([name, other]) => name !== host && isHealthy(other))
+    .filter(([name, other]) => name !== host && isHealthy(other) && !cutOff.includes(name))
     .flatMap(([name, { etcd }]) => {
       const urls = members.find(({ id }) => id === etcd?.status?.memberId)?.peerUrls ?? []
       const ends = urls.map((url) => remoteEnd(url, on)).join('|')
@@ -28,12 +28,14 @@ export function peersToReach(observed: ObservedState, host: NodeName): string {
 
 /** A connection to one of these peer URLs shows that the member runs, even if its own host cannot be read. */
 export function hasPeerConnection(observed: ObservedState, urls: readonly string[]): boolean {
-  return reachedHosts(observed).some(([, on]) =>
-    urls.some((url) => {
-      const isTo = new RegExp(` ${remoteEnd(url, on)} 01$`)
-      return on.etcd?.peerConnections?.some((connection) => isTo.test(connection)) === true
-    }),
-  )
+  return reachedHosts(observed).some(([, on]) => hasConnectionTo(on, urls))
+}
+
+export function hasConnectionTo(on: ReachedHost, urls: readonly string[]): boolean {
+  return urls.some((url) => {
+    const isTo = new RegExp(` ${remoteEnd(url, on)} 01$`)
+    return on.etcd?.peerConnections?.some((connection) => isTo.test(connection)) === true
+  })
 }
 
 /** Returns true if another member is connected to this one, or if fewer than two members report their connections. */

@@ -14,7 +14,7 @@ import type { ObservedHost, OtherEtcd } from '../state.ts'
 import { readClaim } from './claim.ts'
 import { readEtcd } from './etcd.ts'
 import { readEntries, readFiles, readRestricted, readSpace, readFormed } from './files.ts'
-import { isRouteSource, readAddress, readListening, readOthers, readPeerAddresses, readPeers } from './network.ts'
+import { isRouteSource, readAddress, readListening, readOthers, readPeerPorts, readPeers } from './network.ts'
 import { readAdded, readMainPid, readProcess, readUnit, readUnloaded } from './service.ts'
 
 /** Parses the output of the probes. Invalid parts count as missing, which never makes a step less careful. */
@@ -107,7 +107,7 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
     storedBytes: readStoredBytes(reading.outputs['etcd']?.stdout ?? ''),
     v2: readV2Keys(reading.outputs['etcd']?.stdout ?? ''),
     peers: readPeers(reading.outputs['peers']),
-    peerAddresses: readPeerAddresses(reading.outputs['peers']),
+    ...readPeerPorts(reading.outputs),
     ...(answers.size === 0 ? {} : { answers }),
     firewall: readFirewall(reading.outputs['peers']?.stdout.split('\n') ?? []),
     ...readMore(reading.outputs, more),

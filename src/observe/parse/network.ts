@@ -3,7 +3,7 @@ import type { ProbeOutput } from '#engine/playbook.ts'
 import { isLoopback } from '#inventory/network/urls.ts'
 import { canonicalIp } from '#pki/sans.ts'
 import { virtualDevice } from '../certificate-addresses.ts'
-import type { ObservedAddress, OtherEtcd, ReachedHost, ObservedSocket } from '../state.ts'
+import type { ObservedAddress, OtherEtcd, PeerPort, ReachedHost, ObservedSocket } from '../state.ts'
 
 /**
  * `10.0.0.1/24 eth0 brd 10.0.0.255 scope global secondary eth0`. From /proc, an IPv6 address is 32 hex digits, followed
@@ -50,18 +50,32 @@ export function isRouteSource({ address }: ObservedAddress, lines: readonly stri
 const resolves = 'resolves'
 
 export function readPeers(output: ProbeOutput | undefined): ReachedHost['peers'] {
+  // Before the start of a member, nothing listens at its port.
+  return new Map([...portsIn(output)].map(([name, port]) => [name, port === 'refused' ? 'open' : port]))
+}
+
+/** Reads the output of either probe of the peers. */
+export function readPeerPorts(
+  outputs: Readonly<Record<string, ProbeOutput>>,
+): Pick<ReachedHost, 'peerPorts' | 'peerAddresses'> {
+  const output = outputs['peers'] ?? outputs['peer-ports']
+  return { ...(output && { peerPorts: portsIn(output) }), peerAddresses: readPeerAddresses(output) }
+}
+
+function portsIn(output: ProbeOutput | undefined): Map<string, PeerPort> {
   return new Map(
     peerLines(output)
       .filter(([, code]) => code !== resolves)
       .map(([name, code]) => {
-        if (code === 'unresolved' || code === 'rejected' || code === 'unroutable') return [name, code]
+        if (code === 'unresolved' || code === 'rejected' || code === 'unroutable' || code === 'refused')
+          return [name, code]
         return [name, code === '124' ? 'blocked' : 'open']
       }),
   )
 }
 
 /** The address that this host finds for the name of each other node. */
-export function readPeerAddresses(output: ProbeOutput | undefined): NonNullable<ReachedHost['peerAddresses']> {
+function readPeerAddresses(output: ProbeOutput | undefined): NonNullable<ReachedHost['peerAddresses']> {
   return new Map(
     peerLines(output).flatMap(([name, code, address]) => {
       const found = code === resolves ? (canonicalIp(address ?? '') ?? (address && plainWord(address))) : undefined

@@ -1,3 +1,5 @@
+import { isIP } from 'node:net'
+
 import { shellFile } from '#base/shell-file.ts'
 import { featureFiles, pathsOf, type FeatureFile } from '#deployed/feature-files.ts'
 import { layoutOf, possibleWrappers, rollbackDirs } from '#deployed/layout.ts'
@@ -6,14 +8,15 @@ import { requiredUnits } from '#deployed/service/required-units.ts'
 import { sharedStatePath } from '#deployed/shared-state-path.ts'
 import type { Probe } from '#engine/playbook.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
-import type { Cluster, Node } from '#inventory/model.ts'
+import type { Script } from '#host/host.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { listenersOf } from '#inventory/network/listeners.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { databaseFile, reclaimedMark } from '../data/stored-database.ts'
 import { logDirOf } from '../data/v2-keys.ts'
 import { memberAccess } from '../etcdctl-shell.ts'
 import { portInHex } from '../network/peer-connections.ts'
-import type { ObservedHost, ReachedHost } from '../state.ts'
+import type { ObservedHost, ObservedState, ReachedHost } from '../state.ts'
 
 /** Files whose text is read; of the others, only the SHA-256. */
 function textFiles(cluster: Cluster): string[] {
@@ -157,12 +160,27 @@ export const socketsProbe: Probe = {
  */
 export function peersProbe(cluster: Cluster, node: Node): Probe {
   const others = cluster.nodes.filter((other) => other.name !== node.name)
+  return { name: 'peers', script: peersScriptFor('all', others) }
+}
+
+/** Checks the links for the quorum check. Leaves out unreachable hosts, as they do not count, and would cost a timeout. */
+export function peerPortsProbes(
+  { nodes }: Cluster,
+  host: NodeName,
+  before: ObservedState | undefined,
+  mode: 'ports' | 'names' = 'ports',
+): Probe[] {
+  const others = nodes
+    .filter(({ name }) => name !== host && before?.hosts.get(name)?.kind !== 'unreachable')
+    .filter(({ peer }) => mode === 'ports' || isIP(peer.address) === 0)
+  const isNeeded = others.length > 0 && nodes.some(({ name }) => name === host)
+  return isNeeded ? [{ name: 'peer-ports', script: peersScriptFor(mode, others) }] : []
+}
+
+function peersScriptFor(mode: string, others: readonly Node[]): Script {
   return {
-    name: 'peers',
-    script: {
-      text: peersScript,
-      args: others.flatMap((other) => [other.name, other.peer.address, String(other.peer.port)]),
-    },
+    text: peersScript,
+    args: [mode, ...others.flatMap(({ name, peer }) => [name, peer.address, String(peer.port)])],
   }
 }
 

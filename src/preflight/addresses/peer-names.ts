@@ -1,5 +1,5 @@
 import { refusalOn, type Problem } from '#engine/problem.ts'
-import type { Cluster, Node } from '#inventory/model.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { isLoopbackHost } from '#inventory/network/urls.ts'
 import { reached, type ObservedState, type ReachedHost } from '#observe/state.ts'
 
@@ -9,25 +9,24 @@ import { reached, type ObservedState, type ReachedHost } from '#observe/state.ts
  */
 export function peerNameProblems(
   cluster: Cluster,
-  { name }: Node,
-  on: ReachedHost,
+  { from: name, to: other }: { from: NodeName; to: NodeName },
   observed: ObservedState,
 ): Problem[] {
-  return [...(on.peerAddresses ?? [])].flatMap(([other, address]) => {
-    const peer = cluster.nodes.find((node) => node.name === other)?.peer
-    const whose = isOwn(address, on)
-      ? name
-      : cluster.nodes.find((node) => isThirds(address, node, [name, other], observed))?.name
-    // `localhost` is correct in the hosts file and wrong in the inventory, which another check reports.
-    if (peer === undefined || isLoopbackHost(peer.address)) return []
-    if (whose === undefined || hasAddress(address, reached(observed, other))) return []
-    const label = peer.address === other ? other : `${peer.address} (${other})`
-    return refusalOn(name, {
-      code: 'peer-name-wrong',
-      message: `${name} resolves ${label} to ${address}, ${whose === name ? 'its own address' : `the address of ${whose}`}`,
-      tried: `getent ahosts ${peer.address}`,
-      next: `correct /etc/hosts on ${name}, or the DNS: the name must lead to the address at which the others reach ${other}`,
-    })
+  const on = reached(observed, name)
+  const address = on?.peerAddresses?.get(other)
+  const peer = cluster.nodes.find((node) => node.name === other)?.peer
+  // `localhost` is correct in the hosts file and wrong in the inventory, which another check reports.
+  if (on === undefined || address === undefined || peer === undefined || isLoopbackHost(peer.address)) return []
+  const whose = isOwn(address, on)
+    ? name
+    : cluster.nodes.find((node) => isThirds(address, node, [name, other], observed))?.name
+  if (whose === undefined || hasAddress(address, reached(observed, other))) return []
+  const label = peer.address === other ? other : `${peer.address} (${other})`
+  return refusalOn(name, {
+    code: 'peer-name-wrong',
+    message: `${name} resolves ${label} to ${address}, ${whose === name ? 'its own address' : `the address of ${whose}`}`,
+    tried: `getent ahosts ${peer.address}`,
+    next: `correct /etc/hosts on ${name}, or the DNS: the name must lead to the address at which the others reach ${other}`,
   })
 }
 

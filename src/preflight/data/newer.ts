@@ -39,7 +39,7 @@ export function checkNewerData(cluster: Cluster, node: Node, observed: ObservedS
       `compare the revisions (each may have writes that the other lacks): ${names} has ${revision ?? `the one that ${suggest`status`} shows`}; on ${node.name}: ${isStopped} && ${tool} snapshot status ${data}/member/snap/db -w table`,
       `to keep the data of ${node.name}: ${recoverLine(cluster, observed, node.name)}`,
       `to keep the data of ${names}: ${recoverLine(cluster, observed, serving)}`,
-      `or keep it without an outage: on ${node.name}, ${isStopped} && mv ${data}/member ${data}/member.old; then ${suggest`member add ${node.name}`}`,
+      `or keep the data of ${names} without an outage, and give up that of ${node.name}: on ${node.name}, ${isStopped} && mv ${data}/member ${data}/member.old; then ${suggest`member add ${node.name}`}`,
     ],
   })
 }

@@ -6,10 +6,12 @@ import type { Cluster, NodeName } from '#inventory/model.ts'
 import { withoutNode } from '#inventory/without-node.ts'
 import { mayBeLost } from '#observe/member-state.ts'
 import { memberList, nameOf, voters } from '#observe/members.ts'
+import { linkedVoters } from '#observe/network/broken-links.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { repairLine } from '../repairs.ts'
 import { repairsNow } from '../unfinished.ts'
 import { isQuorumLost, lostHosts, recoverAdvice } from './lost.ts'
+import { repairLinks } from './restart.ts'
 
 export function checkQuorumToAdd(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
   const all = voters(withoutNode(cluster, name), observed)
@@ -38,7 +40,7 @@ export function checkQuorumToAdd(cluster: Cluster, name: NodeName, observed: Obs
 
 /** Reasons why a member cannot be removed and added again now: both need a quorum of the others. */
 export function checkQuorumToReplace(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
-  const all = voters(cluster, observed)
+  const all = linkedVoters(cluster, observed)
   if (all.every((voter) => voter.name === name)) return onlyMember(name, 'replaced')
   return [
     ...refused(mayRemove(name, all), name, 'cannot be replaced now: it cannot be removed', []),
@@ -67,7 +69,7 @@ export function checkQuorumToRemove(
   const member = members.find((each) => each.id === id)
   if (member === undefined) return []
   const name = nameOf(cluster, observed, member)
-  const all = voters(cluster, observed)
+  const all = linkedVoters(cluster, observed)
   const others = all.filter((voter) => voter.name !== name)
   if (others.length === 0) return lastVoter(name, members.length > 1)
   const dead = others.filter(
@@ -133,6 +135,14 @@ export function withoutList(cluster: Cluster, name: NodeName, observed: Observed
 
 function refused(verdict: Verdict, host: NodeName, what: string, next: string[]): Problem[] {
   if (verdict.kind !== 'refused') return []
+  if (verdict.because === 'links-are-down')
+    return refusalOn(host, {
+      code: 'quorum-at-risk',
+      message: `${host} ${what}, because the other members do not reach each other`,
+      tried: 'check the links between the members',
+      answered: verdict.arithmetic,
+      next: repairLinks(),
+    })
   return refusalOn(host, {
     message: `${host} ${what}, because too few of the other members are healthy`,
     tried: 'count the healthy members',

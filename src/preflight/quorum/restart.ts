@@ -2,25 +2,26 @@ import { exitCode, type Headline } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Change } from '#engine/playbook.ts'
 import { errorOn, refusal, type Problem } from '#engine/problem.ts'
-import { mayTakeDown, type Verdict } from '#etcd/quorum.ts'
+import { mayTakeDown, neededForLinks, type Verdict } from '#etcd/quorum.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { activeAlarms } from '#observe/active-alarms.ts'
-import { isHealthy, learners, voters } from '#observe/members.ts'
+import { isHealthy, learners } from '#observe/members.ts'
+import { linkedVoters } from '#observe/network/broken-links.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
+import { checkRejoin } from './rejoin.ts'
 
-/** Refuses a change that would stop a member which the quorum needs. */
-export function guard(
-  cluster: Cluster,
-  change: Pick<Change<ObservedState>, 'host' | 'what' | 'why' | 'takesDown'>,
-  observed: ObservedState,
-): Problem | undefined {
+type Stop = Pick<Change<ObservedState>, 'host' | 'what' | 'why' | 'takesDown' | 'keepsProcess'>
+
+/** The one rule for every stop: refuses it if the quorum needs the member, or if the member could not join again. */
+export function guard(cluster: Cluster, change: Stop, observed: ObservedState): Problem | undefined {
   const name = change.takesDown ?? ''
   const corrupt = guardWhileCorrupt(change, observed)
   if (corrupt !== undefined) return corrupt
-  const verdict = mayTakeDown(name, voters(cluster, observed), learners(cluster, observed))
-  if (verdict.kind !== 'refused') return undefined
+  const verdict = mayTakeDown(name, linkedVoters(cluster, observed), learners(cluster, observed))
+  const cannotRejoin = change.keepsProcess === true ? undefined : checkRejoin(cluster, name, observed)
+  if (verdict.kind !== 'refused') return cannotRejoin
   const isFull = activeAlarms(observed).some(({ kind }) => kind === 'NOSPACE')
-  const because = isFull && verdict.because === 'quorum-would-be-lost' ? 'writes-have-stopped' : verdict.because
+  const because = isFull && losesQuorum(verdict.because) ? 'writes-have-stopped' : verdict.because
   const { code, message, next } = words[because](name)
   const isSilent = verdict.because === 'not-known' && reachedHosts(observed).every(([, on]) => !isHealthy(on))
   const problem = errorOn(change.host, {
@@ -31,12 +32,25 @@ export function guard(
     next: isSilent ? allTogether() : next,
     exitCode: exitCode.refused,
   })
-  return because === 'quorum-would-be-lost' ? problem : { ...problem, allowedBy: '--allow-downtime' }
+  return losesQuorum(because) ? problem : (cannotRejoin ?? { ...problem, allowedBy: '--allow-downtime' })
+}
+
+/** Like `guard`, for a user who has allowed the downtime, and whose command may yet repair members that are down. */
+export function guardDespiteDowntime(cluster: Cluster, stop: Stop, observed: ObservedState): Problem | undefined {
+  const name = stop.takesDown ?? ''
+  if (!neededForLinks(linkedVoters(cluster, observed)).includes(name))
+    return guardWhileCorrupt(stop, observed) ?? (stop.keepsProcess ? undefined : checkRejoin(cluster, name, observed))
+  const refusal = guard(cluster, stop, observed)
+  return refusal?.allowedBy === undefined ? refusal : undefined
+}
+
+function losesQuorum(because: Because): boolean {
+  return because === 'quorum-would-be-lost' || because === 'links-are-down'
 }
 
 /** While the members' data differs, each healthy member may have the right data. */
 export function guardWhileCorrupt(
-  { host, what, why, takesDown = '' }: Pick<Change<ObservedState>, 'host' | 'what' | 'why' | 'takesDown'>,
+  { host, what, why, takesDown = '' }: Stop,
   observed: ObservedState,
 ): Problem | undefined {
   const alarms = activeAlarms(observed).filter(({ kind }) => kind === 'CORRUPT')
@@ -88,6 +102,10 @@ function allTogether(): string[] {
   ]
 }
 
+export function repairLinks(): string {
+  return `repair the links between the members first: ${suggest`diagnose`} looks for the cause`
+}
+
 type Because = Extract<Verdict, { kind: 'refused' }>['because'] | 'writes-have-stopped'
 
 const words: Record<Because, (name: string) => Headline & { next: string | string[] }> = {
@@ -110,6 +128,11 @@ const words: Record<Because, (name: string) => Headline & { next: string | strin
     code: 'quorum-at-risk',
     message: `stopping ${name} would lose quorum`,
     next: `repair the members that are down first: ${suggest`status`} lists them`,
+  }),
+  'links-are-down': (name) => ({
+    code: 'quorum-at-risk',
+    message: `stopping ${name} would lose quorum, as the other members do not reach each other`,
+    next: repairLinks(),
   }),
   'not-known': (name) => ({
     code: 'health-unknown',

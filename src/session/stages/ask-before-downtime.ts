@@ -1,18 +1,20 @@
-import type { DesiredState, EtcdStage } from '#desired/state.ts'
+import type { DesiredState, EtcdChange, EtcdStage } from '#desired/state.ts'
 import { narrow, nextWave, stageAt } from '#engine/plan.ts'
-import type { Problem } from '#engine/problem.ts'
 import { refuseUnlessAllowed } from '#engine/refuse.ts'
 import { quorumOf } from '#etcd/quorum.ts'
+import type { Cluster } from '#inventory/model.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
-import type { ObservedState } from '#observe/state.ts'
+import { failedLinks } from '#observe/network/broken-links.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
+import { peerNameProblems } from '#preflight/addresses/peer-names.ts'
 import type { ChangeOptions } from '../options.ts'
 import type { Session } from '../session.ts'
 import type { ClusterProvider } from './etcd-provider.ts'
 
 /**
- * In a cluster that can spare no member, asks about the downtime of a later restart before the first change. If a
- * member is not healthy, the changes before that restart may repair it, so the engine asks only right before the
- * restart.
+ * Makes the quorum check of later restarts before the first change, if the cluster can spare no member, or if a link is
+ * down. If a member is not healthy, the changes before a restart may repair it, so the engine then checks only right
+ * before the restart.
  */
 export function askingBeforeDowntime(
   provider: ClusterProvider,
@@ -30,10 +32,13 @@ export function askingBeforeDowntime(
     const desired = await provider.prepare(observed, preparation)
     if (desired === undefined || preparation.purpose !== 'apply' || !isFirst) return desired
     isFirst = false
-    const { length } = desired.cluster.nodes
-    if (length > quorumOf(length) || !areAllHealthy(desired.cluster, observed)) return desired
-    const refusal = firstRefusal(guard, stages, on, { desired, observed })
-    if (refusal?.allowedBy === undefined) return desired
+    if (!mayBeRefused(desired.cluster, on, observed)) return desired
+    // A prediction knows the members, but not the links of those that it has restarted.
+    const refusals = stopsOf(stages, on, { desired, observed }).flatMap(
+      ({ stop, predicted }) => guard(stop, desired, predicted) ?? guard(stop, desired, observed) ?? [],
+    )
+    const refusal = refusals.find(({ allowedBy }) => allowedBy === undefined) ?? refusals[0]
+    if (refusal === undefined) return desired
     await refuseUnlessAllowed(ask, refusal)
     options.allowDowntime = true
     return desired
@@ -41,30 +46,44 @@ export function askingBeforeDowntime(
   return { ...provider, guard, prepare }
 }
 
+function mayBeRefused(cluster: Cluster, on: Session['on'], observed: ObservedState): boolean {
+  const { nodes } = cluster
+  if (nodes.length <= quorumOf(nodes.length)) return areAllHealthy(cluster, observed)
+  const targets = nodes.filter(({ name }) => on?.has(name) !== false && reached(observed, name) !== undefined)
+  const hasWrongName = nodes.some(({ name: from }) =>
+    nodes.some(({ name: to }) => peerNameProblems(cluster, { from, to }, observed).length > 0),
+  )
+  return areAllHealthy({ nodes: targets }, observed) && (hasWrongName || failedLinks(cluster, observed).length > 0)
+}
+
+interface PredictedStop {
+  stop: EtcdChange
+  /** The state right before it. */
+  predicted: ObservedState
+}
+
 /**
- * Predicts the waves up to the first one that stops a member. The prediction ends at a stage with a target, because the
- * desired state of that stage is not known yet.
+ * Predicts the changes that stop a member. The prediction ends at a stage with a target, because the desired state of
+ * that stage is not known yet: such commands call `confirmQuorumImpact`.
  */
-function firstRefusal(
-  guard: ClusterProvider['guard'],
+function stopsOf(
   stages: readonly EtcdStage[],
   on: Session['on'],
   { desired, observed }: { desired: DesiredState; observed: ObservedState },
-): Problem | undefined {
+): PredictedStop[] {
+  const stops: PredictedStop[] = []
   let predicted = observed
   for (const stage of stages.slice(stageAt(stages, desired, observed))) {
-    if (stage.target !== undefined) return undefined
+    if (stage.target !== undefined) break
     for (let waves = 0; waves < maxWaves; waves++) {
-      const atStage = stage.desired?.(desired, predicted) ?? desired
-      const wave = nextWave(narrow(stage.steps, on), atStage, predicted)
+      const wave = nextWave(narrow(stage.steps, on), stage.desired?.(desired, predicted) ?? desired, predicted)
       if (wave.length === 0) break
-      const down = wave.find(({ takesDown }) => takesDown !== undefined)
-      if (down !== undefined) return guard(down, atStage, predicted)
+      for (const stop of wave) if (stop.takesDown !== undefined) stops.push({ stop, predicted })
       predicted = wave.reduce((state, change) => change.predict(state), predicted)
     }
-    if (stage.pause !== undefined) return undefined
+    if (stage.pause !== undefined) break
   }
-  return undefined
+  return stops
 }
 
 /** The predictions of a user's playbook may never end. */

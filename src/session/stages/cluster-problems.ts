@@ -52,6 +52,8 @@ export function clusterProblems(
         keepsFiles: !checks.has('new files'),
         ownsData: [operation ?? []].flat().some((name) => isRestore({ name })),
         isRestore: change.restores !== undefined,
+        joins,
+        leaves: change.leaves?.name,
       }),
     ),
     ...(change.check?.(change, all) ?? []),

@@ -7,17 +7,18 @@ import { ClusterPki } from '#desired/cluster-pki.ts'
 import { bringBinaries, type BroughtBinaries } from '#desired/fetch-binaries.ts'
 import { withKeptSettings } from '#desired/kept-settings.ts'
 import type { StageTarget, DesiredState, EtcdChange } from '#desired/state.ts'
-import type { HostReading, Probe, Preparation, Provider } from '#engine/playbook.ts'
+import type { HostReading, Occasion, Probe, Preparation, Provider } from '#engine/playbook.ts'
 import type { Problem } from '#engine/problem.ts'
 import type { Cluster, NodeName, Node } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { withoutNode } from '#inventory/without-node.ts'
+import { readStoredLists, withStoredLists, type StoredLists } from '#observe/data/stored-member-list.ts'
 import { asFound } from '#observe/foreign/as-found.ts'
 import { readHost } from '#observe/parse/host.ts'
-import { etcdProbe, hostProbe, peersProbe } from '#observe/probe/host.ts'
+import { etcdProbe, hostProbe, peerPortsProbes, peersProbe } from '#observe/probe/host.ts'
 import type { ParsedProbe } from '#observe/probe/parsed.ts'
 import { warnOfSides, withOneSide } from '#observe/sides.ts'
-import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { reachedHosts, type ObservedHost, type ObservedState } from '#observe/state.ts'
 import type { Left } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { peerPortProblems } from '#preflight/certificates/peer-port.ts'
@@ -45,6 +46,8 @@ export class EtcdProvider implements ClusterProvider {
   #binaries: Promise<BroughtBinaries> | undefined
   #before: ObservedState | undefined
   #hasObservedCluster = false
+  #storedLists: StoredLists = new Map()
+  readonly #parsed = new WeakMap<HostReading, ObservedHost>()
   readonly certainToChange: boolean
   readonly #store: PkiStore | undefined
   /** The facts in `pki/` at the start of the run, which changes them. */
@@ -69,14 +72,17 @@ export class EtcdProvider implements ClusterProvider {
     this.#recorded = { isFormed: store?.records.formed !== undefined, left: store?.records.left ?? [] }
   }
 
-  readonly probes = (host: string, when: 'before changes' | 'during changes' = 'before changes'): Probe[] => {
+  readonly probes = (host: string, when: Occasion = 'before changes'): Probe[] => {
     const node = this.#nodeOf(host)
     if (node === undefined) return []
     const probes = [hostProbe(this.#cluster, node, this.#before?.hosts.get(host)), etcdProbe(this.#cluster, node)]
     probes.push(...this.#moreProbes(host))
-    // Probe the peer ports only before a bootstrap. An existing cluster does not need this check.
-    const asksPeers = when === 'before changes' && !this.#hasObservedCluster
-    return asksPeers ? [...probes, peersProbe(this.#cluster, node)] : probes
+    // Until the hosts have shown a cluster, the run may have to bootstrap one.
+    if (when === 'before changes' && !this.#hasObservedCluster) return [...probes, peersProbe(this.#cluster, node)]
+    // The removal of a member is checked before every wave.
+    const { joins, leaves } = this.#options
+    const needsLinks = when !== 'during changes' || (joins ?? leaves) !== undefined
+    return needsLinks ? [...probes, ...peerPortsProbes(this.#cluster, host, this.#before)] : probes
   }
 
   #nodeOf(host: string): Node | undefined {
@@ -90,15 +96,24 @@ export class EtcdProvider implements ClusterProvider {
     return node === undefined ? [] : probes.map((of) => of(clusterOn(this.#cluster, node)))
   }
 
+  #parse(readings: ReadonlyMap<string, HostReading>): ObservedState {
+    const parse = (name: string, reading: HostReading): ObservedHost => {
+      const on = this.#parsed.get(reading) ?? readHost(this.#cluster, reading, this.#moreProbes(name))
+      this.#parsed.set(reading, on)
+      const found = asFound(this.#cluster, name, on)
+      return this.#options.correct?.(this.#cluster, name, found) ?? found
+    }
+    return { hosts: new Map([...readings].map(([name, reading]) => [name, parse(name, reading)])) }
+  }
+
+  readonly readMore: NonNullable<ClusterProvider['readMore']> = async (readings, hosts) => {
+    // A restore replaces all data.
+    if (this.#options.restores !== undefined) return
+    this.#storedLists = await readStoredLists({ ...hosts, cluster: this.#cluster }, this.#parse(readings))
+  }
+
   readonly observedFrom = (readings: ReadonlyMap<string, HostReading>): ObservedState => {
-    const observed = withOneSide({
-      hosts: new Map(
-        [...readings].map(([name, reading]) => {
-          const on = asFound(this.#cluster, name, readHost(this.#cluster, reading, this.#moreProbes(name)))
-          return [name, this.#options.correct?.(this.#cluster, name, on) ?? on]
-        }),
-      ),
-    })
+    const observed = withOneSide(withStoredLists(this.#parse(readings), this.#storedLists))
     warnOfSides(this.#options.emit, observed)
     this.#before = observed
     this.#hasObservedCluster ||= reachedHosts(observed).some(

@@ -4,7 +4,7 @@ import type { Provider } from '#engine/playbook.ts'
 import type { Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { readHost } from '#observe/parse/host.ts'
-import { etcdProbe, hostProbe } from '#observe/probe/host.ts'
+import { etcdProbe, hostProbe, peerPortsProbes } from '#observe/probe/host.ts'
 import { withOneSide } from '#observe/sides.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { guard } from '#preflight/quorum/restart.ts'
@@ -15,15 +15,20 @@ export type HostsProvider = Provider<DesiredHosts, ObservedState>
 
 /** Provides the hosts without certificates and binaries. The cluster does not need to exist. */
 export function hostsProvider(cluster: Cluster, recorded: OperationRecord | undefined): HostsProvider {
+  let before: ObservedState | undefined
   return {
-    probes: (host) =>
+    probes: (host, when = 'before changes') =>
       cluster.nodes
         .filter(({ name }) => name === host)
-        .flatMap((node) => [hostProbe(cluster, node), etcdProbe(cluster, node)]),
+        .flatMap((node) => [
+          hostProbe(cluster, node),
+          etcdProbe(cluster, node),
+          ...(when === 'during changes' ? [] : peerPortsProbes(cluster, host, before)),
+        ]),
     observedFrom: (readings) =>
-      withOneSide({
+      (before = withOneSide({
         hosts: new Map([...readings].map(([name, reading]) => [name, readHost(cluster, reading)])),
-      }),
+      })),
     check: (observed) => [...otherOperation(recorded, observed), ...unreachableHosts(cluster, observed)],
     checkDesired: () => [],
     guard: (change, _, observed) => guard(cluster, change, observed),

@@ -1,7 +1,8 @@
 import { takeLocks } from '#engine/locks.ts'
-import { observe } from '#engine/observe.ts'
+import { observeWith } from '#engine/observe.ts'
 import { refuse } from '#engine/refuse.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { reached, withHost, type ObservedState } from '#observe/state.ts'
 import { withRenamedData } from '#steps/renamed-data.ts'
 import { contextOf, type Session } from '../session.ts'
@@ -44,7 +45,12 @@ async function checkedProvider(
   )
   const { probes } = provider
   const context = { ...contextOf(session), probes }
-  const found = observed ?? provider.observedFrom(await observe(context, [...session.connections.keys()]))
+  const found =
+    observed === undefined
+      ? await observeWith(provider, context)
+      : change.leaves === undefined
+        ? observed
+        : await withPeerPorts(session, observed)
   refuse(session, provider.check(found))
   await provider.prepare(found, { purpose: 'compare' })
   const { joins } = change

@@ -61,3 +61,35 @@ test.each(['a123 a12 a123', 'a1 a12', 'a123 a a123', 'a12 a12 z z z'])(
     expect(sidesOf(hostsWith(words, 0))).toHaveLength(1)
   },
 )
+
+/** Each word is a host, whose member has its number as ID: `+` and the list that it serves, or stored voters, `-` and removed ones. */
+function withStoredLists(words: string): ObservedState {
+  const hosts = words.split(' ').map((word, index) => {
+    const memberId = String(index + 1)
+    const [voters = [], removed = []] = word.split('-').map((ids) => ids.match(/\d/g) ?? [])
+    const members = voters.map((id) => ({ id, isLearner: false }))
+    const report = word.startsWith('+')
+      ? { etcd: { healthy: true, clusterId: 'a', status: { memberId }, members } }
+      : { logIds: { clusterId: 'a', memberId }, storedList: word === '?' ? undefined : { voters, removed } }
+    return [memberId, { kind: 'reached', formed: { clusterId: 'a' }, ...report } as unknown as ReachedHost] as const
+  })
+  return { hosts: new Map(hosts) }
+}
+
+test.each([
+  ['a forced member is stopped', '+123 +123 3-12', '12 3'],
+  ['it is the first host', '1-23 +123 +123', '23 1'],
+  ['all members are stopped', '123 123 3-12', '12 3'],
+  ['only one other host answers', '1-23 123', '2 1'],
+  ['two forced members are stopped', '+12345 +12345 +12345 4-1235 5-1234', '123 4 5'],
+  ['a stopped member has missed two replacements', '+453 +453 123', '123'],
+  ['a stopped member knows of a removal', '+123 +123 123-4', '123'],
+  ['a removed member still has its data', '12-3 12-3 123', '123'],
+  ['a database cannot be read', '+123 +123 ?', '123'],
+])('if %s, the stored lists give the sides', (_, words, sides) => {
+  expect(
+    sidesOf(withStoredLists(words))
+      .map(({ hosts }) => hosts.join(''))
+      .join(' '),
+  ).toBe(sides)
+})

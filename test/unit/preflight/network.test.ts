@@ -5,6 +5,7 @@ import { managedHeader } from '#deployed/service/unit.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { ReachedHost } from '#observe/state.ts'
 import { networkProblems } from '#preflight/network.ts'
+import { peerLinkProblems } from '#preflight/peer-links.ts'
 import { errorsOf } from '../errors-of.ts'
 import { cluster, host, stopped } from '../observe/samples.ts'
 
@@ -18,7 +19,8 @@ function messages(of: Cluster, parts: Partial<ReachedHost> = {}): string[] {
   )
   const [node, on] = [of.nodes.find(({ name }) => name === 'node2'), hosts.get('node2')]
   if (node === undefined || on === undefined) throw new Error('no node2')
-  return errorsOf(networkProblems(of, node, on, { hosts })).map(({ message }) => message)
+  const links = peerLinkProblems(of, node, { hosts }, { targets: ['node2'], renewed: [], changesMembers: false })
+  return errorsOf([...networkProblems(of, node, on), ...links]).map(({ message }) => message)
 }
 
 describe('a metrics URL for all members', () => {

@@ -76,10 +76,17 @@ function troubles(status: ClusterStatus, colors: Colors): string[] {
           : ''
     return markedLine('✖', from, `does not reach the peer port of ${to}${other}`, colors)
   })
-  const found = [...alarmLines(null, ofNoMember), ...lines, ...links]
+  const found = [...alarmLines(null, ofNoMember), ...lines, ...links, ...linkAdvice(status, colors)]
   const guide = lostHostLines(status, colors)
   // Without quorum the cluster is down, so the way out comes first.
   return status.quorum.survives < 0 ? [...guide, ...found] : [...found, ...guide]
+}
+
+function linkAdvice({ quorum: { critical }, brokenLinks }: ClusterStatus, colors: Colors): string[] {
+  const repair = `    repair the links between the members: ${suggest`diagnose`} looks for the cause`
+  if (critical === undefined) return brokenLinks.length === 0 ? [] : [repair]
+  const message = `the cluster does not survive the loss of ${critical.join(' or ')}, as the others do not reach each other`
+  return [markedLine('✖', null, message, colors), repair]
 }
 
 /** Points to the guide for permanently lost hosts, because the advice for each host assumes that it will return. */

@@ -128,7 +128,7 @@ test('a long ruleset does not mix with the output of the other probes', async ()
   })
   const { stdout } = await runHere(peersProbe(of, node).script, folder)
   const [probes, lines] = [
-    /^\S+ (open|blocked|rejected|unresolved|\d+)$/,
+    /^\S+ (open|refused|blocked|rejected|unresolved|\d+)$/,
     /^#@ (nft|rules .+ drop;?|rules (table|  chain) .+\{)$/,
   ]
   expect(
@@ -147,6 +147,7 @@ test('a long ruleset does not mix with the output of the other probes', async ()
 
 test.each([
   ['answers "No route to host"', "echo 'bash: connect: No route to host' >&2; exit 1", 'rejected'],
+  ['is a route of the type blackhole', "echo 'bash: connect: Invalid argument' >&2; exit 1", 'unroutable'],
   ['does not answer', 'exit 124', 'blocked'],
   ['accepts a connection to a free port', "echo 'bash: connect: Connection refused' >&2; exit 1", 'open'],
 ] as const)('a firewall that %s', async (_, timeout, state) => {

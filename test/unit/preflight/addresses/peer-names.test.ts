@@ -13,10 +13,7 @@ function messages(found: string, name = 'node1'): string[] {
   ]
   const peerAddresses = new Map([['node1', found]])
   const hosts = new Map([at('node1', '10.0.0.1'), at('node2', '10.0.0.2', { peerAddresses }), at('node3', '10.0.0.3')])
-  const [, node] = of.nodes
-  const on = hosts.get('node2')
-  if (node === undefined || on?.kind !== 'reached') return []
-  return peerNameProblems(of, node, on, { hosts }).map(({ error }) => error.message)
+  return peerNameProblems(of, { from: 'node2', to: 'node1' }, { hosts }).map(({ error }) => error.message)
 }
 
 test.each([

@@ -1,0 +1,129 @@
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+
+import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
+import { startRecorder } from '../../instruments/recorder.ts'
+import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { clientsOf, leadership } from '../support/cluster.ts'
+import { footprints } from '../support/footprint.ts'
+import { newCluster } from '../support/new-cluster.ts'
+import { expectEnd } from '../support/restores.ts'
+import { expectDone, problemsOf, stoppedMembers } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
+import { untilAllHealthy } from '../support/until-healthy.ts'
+
+const three: NodeName[] = ['node1', 'node2', 'node3']
+const long = { timeout: 400_000 }
+let site: Site
+/** The leader, which reaches both others. */
+let middle: NodeName
+let left: NodeName
+let right: NodeName
+
+beforeAll(async () => void (site = await newCluster(three)))
+afterAll(async () => {
+  site.remove()
+  await labReset(three)
+})
+
+test('with one cut link, no command stops the member that holds the cluster together', long, async () => {
+  await findLeader()
+  const recorder = await startRecorder(await clientsOf(site))
+  onTestFinished(() => recorder.abandon())
+  const { address } = labHost(right)
+  const heal = await withRules(left, [`INPUT -s ${address} -j DROP`, `OUTPUT -d ${address} -j DROP`])
+  writeFileSync(join(site.folder, 'bounce.ts'), bouncing(middle))
+  const before = await traces()
+  for (const command of [
+    ['stop', '--on', middle, '--yes'],
+    ['exec', '--rolling', '--yes', '--', 'true'],
+    ['restart'],
+    ['run', join(site.folder, 'bounce.ts')],
+    ['member remove', middle, '--yes'],
+    ['member replace', middle, '--yes'],
+    ['rotate-certs', '--ca', '--yes'],
+  ]) {
+    const run = await expectEnd(site.run(command), 3, /no link between node\d and node\d/)
+    expect(problemsOf(run), command.join(' ')).toMatchObject([{ code: 'quorum-at-risk' }])
+  }
+  expect(await traces()).toEqual(before)
+  const { quorum } = JSON.parse((await site.run('status')).stdout) as { quorum: unknown }
+  expect(quorum).toMatchObject({ healthy: 3, survives: 0, critical: [middle] })
+  expect(stoppedMembers(await expectEnd(site.run(['restart', '--on', left]), 0, /peer-port-blocked/))).toEqual([left])
+  await heal()
+  expectUnharmed(await recorder.stop())
+})
+
+test('a link that rejects connections in one direction is down, and blocks no start', long, async () => {
+  await findLeader()
+  const heal = await withRules(right, [`INPUT -s ${labHost(left).address} -p tcp --dport 2380 -j REJECT`])
+  const stop = ['stop', '--on', middle, '--yes']
+  await expectEnd(site.run(stop), 3, /no link between/)
+  await heal()
+  const open = await withRules(right, [`INPUT -s ${labHost(left).address} -p tcp --dport 2380 -j DROP`])
+  await expectDone(site.run([...stop, '--allow-downtime']))
+  await expectDone(site.run('start'))
+  await open()
+  await expect.poll(async () => (await site.run('status')).code, { timeout: 60_000 }).toBe(0)
+})
+
+test('if names no longer resolve, status warns, and no member is stopped', long, async () => {
+  const lines = three.map((host) => `${labHost(host).address} ${host}.guards.test`).join('\n')
+  const nodes = three.map((host) => {
+    const { address } = labHost(host)
+    return [host, { address, peer: { address: `${host}.guards.test`, listen: address } }] as const
+  })
+  site.remove()
+  await labReset(three)
+  site = await newSite({ nodes: three, tls: { mode: 'off' } })
+  site.edit({ nodes: Object.fromEntries(nodes) })
+  await Promise.all(three.map((host) => hostOutput(host, `cp /etc/hosts /root/hosts; echo '${lines}' >>/etc/hosts`)))
+  await expectDone(site.run('up'))
+  await expectDone(site.run('status'))
+  await Promise.all(three.map((host) => hostOutput(host, 'cat /root/hosts >/etc/hosts')))
+  const before = await traces()
+  const status = await site.run('status')
+  expect(JSON.parse(status.stdout)).toMatchObject({ exitCode: 4, quorum: { survives: 1 } })
+  expect(status.stdout).toContain('peer-name-unknown')
+  for (const command of [['restart'], ['exec', '--rolling', '--yes', '--', 'true']])
+    await expectEnd(site.run(command), 1, /could not join again after a stop: node\d cannot resolve/)
+  await expectEnd(site.run(['stop', '--on', 'node1', '--yes']), 3, /could not join again/)
+  expect(await traces()).toEqual(before)
+})
+
+async function findLeader(): Promise<void> {
+  await untilAllHealthy('node1')
+  const { leader } = await leadership('node1')
+  ;[middle, left, right] = three.toSorted((a, b) => Number(b === leader) - Number(a === leader)) as [
+    NodeName,
+    NodeName,
+    NodeName,
+  ]
+}
+
+/** Returns the function that removes the rules. */
+async function withRules(host: NodeName, rules: readonly string[]): Promise<() => Promise<unknown>> {
+  const all = (verb: string) => rules.map((rule) => `iptables -w ${verb} ${rule}`).join('\n')
+  await hostOutput(host, all('-I'))
+  const remove = () => hostOutput(host, `{ ${all('-D')}; } 2>/dev/null || :`)
+  onTestFinished(async () => void (await remove()))
+  return remove
+}
+
+/** The files and processes of the members, and the inventory with its records and snapshots. */
+async function traces(): Promise<unknown> {
+  const processes = await Promise.all(three.map((host) => hostOutput(host, 'pidof etcd')))
+  const files = readdirSync(site.folder, { recursive: true }).filter((path) => /\.db$|operation/.test(String(path)))
+  return [await footprints(three), processes, files, readFileSync(site.file, 'utf8')]
+}
+
+function bouncing(host: NodeName): string {
+  return `import { definePlaybook } from 'etcd-deploy'
+const change = { host: '${host}', takesDown: '${host}', what: 'bounce', why: 'a test', timeoutMs: 60_000 }
+const script = { text: 'systemctl restart etcd' }
+const steps = [{ name: 'bounce', next: () => [{ ...change, script, predict: (observed) => observed }] }]
+export default definePlaybook({ name: 'bounce', about: 'hosts', stages: [{ name: 'bounced', steps, reached: () => false }] })
+`
+}
