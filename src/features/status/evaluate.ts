@@ -8,9 +8,7 @@ import { hasMemberData } from '#observe/data/member-data.ts'
 import { ownershipOf } from '#observe/foreign/ownership.ts'
 import { memberCertificates } from '#observe/member-certificates.ts'
 import { cutLinks } from '#observe/network/broken-links.ts'
-import { sidesOf } from '#observe/sides.ts'
 import { reached, reachedHosts, type ReachedHost } from '#observe/state.ts'
-import { droppedNodes } from '#preflight/data/newer.ts'
 import { isRestore } from '#preflight/typed-operation.ts'
 import type { StatusSection } from '#session/status-section.ts'
 import { noColors } from '#ui/colors.ts'
@@ -21,6 +19,7 @@ import { memberReadings, type MemberReading } from './member-reading.ts'
 import type { BrokenLink, ClusterStatus, DriftStatus, MemberStatus, QuorumStatus, SectionsJson } from './model.ts'
 import { operationStatus } from './operation.ts'
 import type { StatusReading } from './reading.ts'
+import { sidesStatus } from './sides.ts'
 
 export function statusOf(reading: StatusReading, sections: readonly StatusSection[]): ClusterStatus {
   const { cluster, now } = reading
@@ -68,26 +67,6 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     warnings: warnings.map((warning) => ({ ...warning, host: warning.host ?? null })),
   }
   return { ...status, ...adviceOf(status, sections), exitCode: exitCodeFor(status, sections) }
-}
-
-function sidesStatus({ cluster, observed }: StatusReading): Pick<ClusterStatus, 'sides'> {
-  const sides = sidesOf(observed).map(({ hosts, clusterId, revision, takesWrites }) => ({
-    hosts,
-    clusterId,
-    revision,
-    takesWrites,
-  }))
-  const [serving] = sides
-  const dropped = droppedNodes(cluster, observed)
-  if (sides.length > 1 || serving === undefined || dropped.length === 0) return sides.length > 1 ? { sides } : {}
-  // A forced start has ended the other members, whose data is still that of the whole cluster.
-  const hosts = serving.hosts.filter((host) => !dropped.includes(host))
-  return {
-    sides: [
-      { ...serving, hosts },
-      { ...serving, hosts: dropped, revision: null, takesWrites: false },
-    ],
-  }
 }
 
 /** The keys of a section have only facts, such as a backup that is due. Its advice is in its lines. */

@@ -21,12 +21,15 @@ export function failedLinks(cluster: Cluster, observed: ObservedState): FailedLi
     const on = reached(observed, node.name)
     return on !== undefined && isHealthy(on) ? { node, on, urls: listedUrls(cluster, node, observed) } : []
   })
-  return members.flatMap((from) =>
-    members.flatMap((to) => {
-      const cause = from === to || to.urls.length === 0 ? undefined : causeOf(from.on, to)
+  return members.flatMap((from) => {
+    const others = members.filter((to) => to !== from && to.urls.length > 0)
+    // A member without a visible connection to any peer may use a proxy, or run in a container.
+    const showsConnections = others.some(({ urls }) => hasConnectionTo(from.on, urls))
+    return others.flatMap((to) => {
+      const cause = failureOfPort(from.on, to) ?? (showsConnections && isUnused(from.on, to) ? 'unused' : undefined)
       return cause === undefined ? [] : { from: from.node.name, to: to.node.name, cause }
-    }),
-  )
+    })
+  })
 }
 
 /** Returns the links that the quorum cannot count on. Open connections go on working when a name no longer resolves. */
@@ -62,18 +65,20 @@ function plain(address: string): string {
   return canonicalIp(address) ?? address.toLowerCase()
 }
 
-function causeOf(
-  from: ReachedHost,
-  { node, on, urls }: { node: Node; on: ReachedHost; urls: readonly string[] },
-): FailedLink['cause'] | undefined {
+interface Peer {
+  node: Node
+  on: ReachedHost
+  urls: readonly string[]
+}
+
+function failureOfPort(from: ReachedHost, { node, on }: Peer): FailedLink['cause'] | undefined {
   const port = from.peerPorts?.get(node.name)
   // A firewall's default way to reject looks like a free port.
-  if (port === 'refused') return hasListened(node, on, from) ? port : undefined
-  if (port !== undefined && port !== 'open') return port
-  // A member without any visible connection may use a proxy.
-  const isVisible = (from.etcd?.peerConnections?.length ?? 0) > 0
-  const isSettled = [from, on].every(({ process }) => (process?.upS ?? 0) >= connectS)
-  return isVisible && isSettled && !hasConnectionTo(from, urls) ? 'unused' : undefined
+  return port === 'open' || (port === 'refused' && !hasListened(node, on, from)) ? undefined : port
+}
+
+function isUnused(from: ReachedHost, { on, urls }: Peer): boolean {
+  return [from, on].every(({ process }) => (process?.upS ?? 0) >= connectS) && !hasConnectionTo(from, urls)
 }
 
 /** Whether the member had opened its peer port before the other host was read. */

@@ -67,6 +67,7 @@ export async function awaitMembers(forming: Forming, before: ObservedState): Pro
       ([name, on]) =>
         on.files.has(layoutOf(cluster).wasReady) && hasWholeMember(clusterOn(cluster, name), on) && !runs(on),
     )
+    .filter(([, on]) => on.apart === undefined)
     .map(([name]) => hostChange(name, start))
   if (starts.length > 0) await withLocks(session, async (locked) => throwAll(await changeHosts(locked, starts, 1)))
   const untilMs = performance.now() + Math.max(...cluster.nodes.map(({ timeouts }) => timeouts.startMs))

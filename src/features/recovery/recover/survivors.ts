@@ -36,6 +36,8 @@ export async function settleSurvivors(
   const starts = cluster.nodes.flatMap((node) => {
     const on = reached(before, node.name)
     if (on === undefined || !survivors.includes(node.name) || on.unit.active === 'active') return []
+    // Unless the user has chosen its side, it must not run beside the others, which it would end.
+    if (on.apart !== undefined && side === undefined) return []
     if (hasWholeMember(clusterOn(cluster, node), on))
       return [
         startOnce(cluster, node, () => doubts.set(node.name, 'it cannot start, so its log may have later writes')),
