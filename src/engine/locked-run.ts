@@ -21,8 +21,7 @@ export async function runLocked<W, S, T>(
 ): Promise<Outcome<S>> {
   /** Hosts that must be read again, as the last wave may have changed them. */
   const stale = new Set([...context.connections.keys()].filter((host) => !readings.has(host)))
-  /** The readings that have all facts for the quorum check. */
-  const guarding = new WeakSet(readings.values())
+  const fitForQuorumCheck = new WeakSet(readings.values())
   let waves = 0
 
   await refresh('before changes')
@@ -112,7 +111,7 @@ export async function runLocked<W, S, T>(
     })
     const takesDown = planned.wave.some((change) => change.takesDown !== undefined)
     const isOld = (reading: HostReading | undefined): boolean =>
-      reading?.kind !== 'read' || !guarding.has(reading) || Date.now() - reading.endedAtMs > guardedReadingMs
+      reading?.kind !== 'read' || !fitForQuorumCheck.has(reading) || Date.now() - reading.endedAtMs > guardedReadingMs
     if (takesDown) markStale(isOld)
     if ((planned.wave.length > 0 && !takesDown) || stale.size === 0) return planned
     await refresh(takesDown ? 'before a stop' : 'during changes')
@@ -185,7 +184,7 @@ export async function runLocked<W, S, T>(
     for (const [host, reading] of fresh) {
       readings.set(host, reading)
       stale.delete(host)
-      if (when !== 'during changes') guarding.add(reading)
+      if (when !== 'during changes') fitForQuorumCheck.add(reading)
     }
   }
 

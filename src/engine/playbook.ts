@@ -34,8 +34,6 @@ export interface Change<S> {
   diff?: string
   /** The member that cannot serve during the change. The quorum check reads all hosts again before it. */
   takesDown?: string
-  /** That member is only busy, and keeps its process and its connections. */
-  keepsProcess?: boolean
   /** The script only waits, for example until a member is healthy. The host does not count as changed. */
   waits?: true
   /** The script runs on the host as root. A nonzero exit status skips the later changes of this host only. */
@@ -128,7 +126,7 @@ export interface Provider<W, S, T = unknown> {
   readonly guard: (change: Change<S>, desired: W, observed: S) => Problem | undefined
 }
 
-/** The first two also serve the quorum check. */
+/** A reading `during changes` lacks the facts for the quorum check. */
 export type Occasion = 'before changes' | 'before a stop' | 'during changes'
 
 export interface Preparation<T = unknown> {

@@ -19,7 +19,7 @@ export interface ObserveContext {
   signal: AbortSignal
 }
 
-/** Reads all hosts and members, each host with one command. A host that hangs delays the result by seconds only. */
+/** Reads all hosts and members, each host with one command, and then the member lists of stopped members. A host that hangs delays the result by seconds only. */
 export async function observeHosts(
   { cluster, ...context }: ObserveContext,
   more: readonly ProbeOf[] = [],

@@ -190,7 +190,7 @@ export function turnOf(host: ReachedHost): number {
 }
 
 /**
- * Returns the healthy voters for hand-over.sh, first those with all their links, then by what they have applied.
+ * Returns the healthy voters for hand-over.sh, first the one that has applied most.
  * Each is a word `ID=ADDRESS:PORT`, or `ID` if its peer address is unknown. `leader` is the current leader's host or member ID.
  */
 export function successorsOf(observed: ObservedState, leader: NodeName): string | undefined {
@@ -203,9 +203,11 @@ export function successorsOf(observed: ObservedState, leader: NodeName): string 
   // A member that the new leader does not reach would stop serving.
   const fails = (from: NodeName, to: NodeName): boolean =>
     (reached(observed, from)?.peerPorts?.get(to) ?? 'open') !== 'open'
-  const cuts = (own: NodeName): number => others.filter(({ name }) => fails(own, name) || fails(name, own)).length
+  const cuts = (one: NodeName): number => others.filter(({ name }) => fails(one, name) || fails(name, one)).length
+  const fewestCuts = Math.min(...others.map(({ name }) => cuts(name)))
   const words = others
-    .toSorted((a, b) => cuts(a.name) - cuts(b.name) || Number(appliedBy(b) - appliedBy(a)))
+    .filter(({ name }) => cuts(name) === fewestCuts)
+    .toSorted((a, b) => Number(appliedBy(b) - appliedBy(a)))
     .map(({ memberId }) => {
       const place = placeIn(memberList(observed)?.find(({ id }) => id === memberId)?.peerUrls[0] ?? '')
       return place === undefined ? memberId : `${memberId}=${placeText(place)}`

@@ -46,7 +46,7 @@ export function preflight(
   const names = cluster.nodes.map(({ name }) => name)
   const links = {
     targets: names.filter((name) => on?.has(name) !== false),
-    renewed: names.filter((name) => isRestore || name === joins),
+    newMembers: names.filter((name) => isRestore || name === joins),
     changesMembers: (joins ?? leaves) !== undefined,
   }
   return [

@@ -5,7 +5,7 @@ import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '#observe/data/member-data.ts'
 import { isHealthy, isLeader, memberList } from '#observe/members.ts'
-import { listedUrls, type FailedLink } from '#observe/network/broken-links.ts'
+import { listedUrls, type FailedLink } from '#observe/network/failed-links.ts'
 import { openingCommand } from '#observe/network/firewall.ts'
 import { absentAddresses } from '#observe/network/missing-addresses.ts'
 import { reached, reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
@@ -16,8 +16,8 @@ export interface LinkPurpose {
   /** The nodes that the run changes. */
   targets: readonly NodeName[]
   /** The nodes that get a new member, although they may have one now. */
-  renewed: readonly NodeName[]
-  /** The run adds or removes a member, and starts no other one. */
+  newMembers: readonly NodeName[]
+  /** The run adds or removes a member. It starts no other one, so it waits for none that is cut off. */
   changesMembers: boolean
 }
 
@@ -29,16 +29,16 @@ export function peerLinkProblems(
   cluster: Cluster,
   node: Node,
   observed: ObservedState,
-  { targets, renewed, changesMembers }: LinkPurpose,
+  { targets, newMembers, changesMembers }: LinkPurpose,
 ): Problem[] {
   const on = reached(observed, node.name)
-  const exists = (each: Node): boolean => !renewed.includes(each.name) && hasMemberAtAddress(cluster, each, observed)
+  const exists = (each: Node): boolean => !newMembers.includes(each.name) && hasMemberAtAddress(cluster, each, observed)
   const unhealthy = targets.filter((name) => reached(observed, name) && !isHealthy(reached(observed, name)))
-  const isInVain =
-    !changesMembers && unhealthy.includes(node.name) && unhealthy.every((name) => isCutOff(name, observed))
+  const wouldOnlyWait =
+    !changesMembers && unhealthy.includes(node.name) && unhealthy.every((name) => cannotJoin(name, observed))
   return cluster.nodes.flatMap((other) => {
     const problems = on === undefined ? [] : problemsBetween(cluster, { node, on }, other, observed)
-    return problems.length > 0 && exists(node) && exists(other) && !isInVain ? asWarnings(problems) : problems
+    return problems.length > 0 && exists(node) && exists(other) && !wouldOnlyWait ? asWarnings(problems) : problems
   })
 }
 
@@ -61,7 +61,9 @@ export function failedLinkProblem(cluster: Cluster, { from, to, cause }: FailedL
       tried,
       next: `compare \`ip route\` on ${from} with the address; if the hosts have both, use their IPv4 or their IPv6 addresses for all`,
     })
-  if (cause === 'unused')
+  const [wrongName] = peerNameProblems(cluster, { from, to }, observed)
+  if (wrongName !== undefined) return wrongName
+  if (cause === 'no connection' || cause === 'wrong name')
     return errorOn(from, {
       code: 'peer-port-blocked',
       message: `the member on ${from} has no connection to the peer port of ${to}`,
@@ -105,8 +107,9 @@ function problemsBetween(
         next: `set the address of ${other.name} to one at which the other hosts reach it`,
       }),
     ]
-  if (cause === 'open') return misresolved
-  return [...misresolved, failedLinkProblem(cluster, { from: node.name, to: other.name, cause }, observed)]
+  return cause === 'open'
+    ? misresolved
+    : [failedLinkProblem(cluster, { from: node.name, to: other.name, cause }, observed)]
 }
 
 function hasMemberAtAddress(cluster: Cluster, node: Node, observed: ObservedState): boolean {
@@ -118,7 +121,7 @@ function hasMemberAtAddress(cluster: Cluster, node: Node, observed: ObservedStat
 }
 
 /** A member that reaches neither the leader nor, without one, any peer would only wait until its time is up. */
-function isCutOff(name: NodeName, observed: ObservedState): boolean {
+function cannotJoin(name: NodeName, observed: ObservedState): boolean {
   const leaders = reachedHosts(observed).filter(([, on]) => isHealthy(on) && isLeader(on))
   const needed = (leaders.length > 0 ? leaders : reachedHosts(observed)).filter(([other]) => other !== name)
   return (

@@ -5,7 +5,7 @@ import { areAllHealthy } from '#observe/all-healthy.ts'
 import { isHealthy } from '#observe/members.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
-import { guard, guardDespiteDowntime } from '#preflight/quorum/restart.ts'
+import { guard, guardLinks, guardWhileCorrupt } from '#preflight/quorum/restart.ts'
 import type { AskPerson } from '#ui/ask.ts'
 import type { ChangeOptions } from './options.ts'
 import type { Session } from './session.ts'
@@ -30,23 +30,28 @@ export async function confirmedOr(
 
 type Asking = Pick<Session, 'cluster' | 'ask' | 'connections' | 'signal'>
 
-/** Runs the quorum check before the first change. The engine repeats it before each restart. */
+/** Runs the quorum check before the first change. The engine repeats it before each restart. Returns the state with the links. */
 export async function confirmQuorumImpact(
   session: Asking,
   options: ChangeOptions,
-  { names, ...about }: { names: readonly NodeName[]; why: string; keepsProcess?: boolean },
+  { names, why }: { names: readonly NodeName[]; why: string },
   before: ObservedState,
-): Promise<void> {
+): Promise<ObservedState> {
   const { cluster, ask } = session
   const healthy = names.filter((name) => isHealthy(reached(before, name)))
   const observed = healthy.length === 0 ? before : await withPeerPorts(session, before)
   for (const name of healthy) {
-    const restart = { ...about, host: name, what: 'restart the member', takesDown: name }
-    const refusal = (options.allowDowntime === true ? guardDespiteDowntime : guard)(cluster, restart, observed)
+    const restart = { host: name, what: 'restart the member', why, takesDown: name }
+    // With that consent, members that are down are left to the engine, as the run may repair them first.
+    const refusal =
+      options.allowDowntime === true
+        ? (guardWhileCorrupt(restart, observed) ?? guardLinks(cluster, restart, observed))
+        : guard(cluster, restart, observed)
     if (refusal === undefined) continue
     await refuseUnlessAllowed(ask, refusal)
     options.allowDowntime = true
   }
+  return observed
 }
 
 /**

@@ -94,9 +94,9 @@ async function withoutCutOff(
   const waiting = hosts.filter(([, on]) => on.unit.active === 'active').map(([name]) => name)
   if (waiting.length === 0 || waiting.length === hosts.length) return targets
   const linked = await withPeerPorts(session, observed)
-  const isCutOff = (name: NodeName): boolean =>
+  const missesPeer = (name: NodeName): boolean =>
     [...(reached(linked, name)?.peerPorts?.values() ?? [])].some((port) => port !== 'open' && port !== 'refused')
-  return new Set([...targets].filter((name) => !waiting.includes(name) || !isCutOff(name)))
+  return new Set([...targets].filter((name) => !waiting.includes(name) || !missesPeer(name)))
 }
 
 /** A new node is no failure, unless `--on` names it. */

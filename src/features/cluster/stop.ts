@@ -8,7 +8,7 @@ import { observeAfterElection } from '#observe/after-election.ts'
 import { checkForeignTraces } from '#observe/foreign/traces.ts'
 import { identityProblems, targetProblems } from '#observe/identity.ts'
 import { hasQuorum } from '#observe/members.ts'
-import { failedLinks } from '#observe/network/broken-links.ts'
+import { failedLinks } from '#observe/network/failed-links.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { withAllSides } from '#observe/sides.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
@@ -33,12 +33,10 @@ export function stop(options: ChangeOptions): Promise<ExitCode> {
     const unlisted = unlistedMembers(cluster, observed)
     const whole = targets.size === cluster.nodes.length && unlisted.length === 0
     if (options.allowDowntime !== true) {
+      const linked = await withPeerPorts(session, observed)
+      if (await confirmStranded(session, targets, linked)) options.allowDowntime = true
       if (whole) await confirmFullStop(session, observed)
-      else {
-        const linked = await withPeerPorts(session, observed)
-        await confirmPartialStop(session, targets, { observed: linked, unlisted })
-        if (await confirmStranded(session, targets, linked)) options.allowDowntime = true
-      }
+      else await confirmPartialStop(session, targets, { observed: linked, unlisted })
     }
     const { default: playbook } = await import('../../../playbooks/stop.ts')
     const provider = stopProvider(cluster, targets, await session.state.record.read())

@@ -8,7 +8,8 @@ import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
 import { stateOfMember } from '#observe/member-state.ts'
 import { hasQuorum, memberArguments } from '#observe/members.ts'
-import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { apartText } from '#observe/sides.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { replacement } from '#preflight/data/replacement.ts'
 import { checkOneCluster } from '#preflight/members/sides.ts'
 import { checkUnfinished, recordedOperation } from '#preflight/unfinished.ts'
@@ -46,8 +47,8 @@ export async function takeTurns(run: Rolling): Promise<void> {
     const left = hostsLeft(job, observed)
     // While a member is stopped for its turn, the later turns cannot be judged.
     const names = areAllHealthy(session.cluster, observed) ? left : left.slice(0, 1)
-    await confirmQuorumImpact(session, options, { names, why: 'exec --rolling' }, observed)
-    return { observed, desired, node: session.cluster.nodes.find((node) => node.name === left[0]) }
+    const linked = await confirmQuorumImpact(session, options, { names, why: 'exec --rolling' }, observed)
+    return { observed: linked, desired, node: session.cluster.nodes.find((node) => node.name === left[0]) }
   }
   await check()
   await writeRecord(intent, contextOf(session))
@@ -74,7 +75,12 @@ export async function cancelTurns(run: Rolling): Promise<void> {
   for (const { name } of begun) run.hosts.session.changed.add(name)
   await run.hosts.apply(begun.map((node) => startChange(cluster, node, observed)))
   for (const { name: host } of cluster.nodes.filter(({ name }) => !hasData(name)))
-    emit({ type: 'warning', host, message: 'its data is missing', next: [replacement(cluster, host, observed)] })
+    emit({
+      type: 'warning',
+      host,
+      message: reached(observed, host)?.apart === undefined ? 'its data is missing' : apartText,
+      next: [replacement(cluster, host, observed)],
+    })
 }
 
 async function takeTurn(run: Rolling, node: Node, desired: DesiredState, observed: ObservedState): Promise<void> {
@@ -93,7 +99,10 @@ async function takeTurn(run: Rolling, node: Node, desired: DesiredState, observe
     if (phase === 'waits' || phase === 'must-run') {
       await hosts.apply([mark('must-run')])
       await hosts.apply(stop)
-      if (job.words.length > 0) await runCommand(session, options, node, job)
+      if (job.words.length > 0) {
+        await runCommand(session, options, node, job)
+        await refuseOtherSide(run, name)
+      }
       await hosts.apply([mark(afterCommand[job.reboot])])
     } else if (phase === 'must-reboot') await hosts.apply(stop)
     if (job.reboot !== 'never' && (await awaitHost(rebooting, node)) === 'must-reboot')
@@ -103,7 +112,6 @@ async function takeTurn(run: Rolling, node: Node, desired: DesiredState, observe
     await afterFailure(run, node, observed).catch(() => {})
     throw error
   }
-  if (job.words.length > 0) await refuseOtherSide(run, name)
   await hosts.apply([startChange(cluster, node, observed), mark('done')])
   session.restarted.add(name)
 }

@@ -26,7 +26,7 @@ import {
   whyNotSmaller,
   type Database,
 } from './databases.ts'
-import { isSafeWhileServing, stillFragmented } from './defrag-plan.ts'
+import { stillFragmented } from './defrag-plan.ts'
 import { raiseQuota, raiseQuotaOfStopped } from './raise-quota.ts'
 import { checkRoom } from './room.ts'
 import { onRunning, onStopped, type Reclaiming } from './run.ts'
@@ -88,8 +88,7 @@ async function checkBeforeCompaction({ session, options, before }: Reclaiming, c
     session,
     compacts ? await checkRoom(session, before) : names.flatMap((name) => checkDefrag(session.cluster, name, before)),
   )
-  const keepsProcess = healthyDatabases(before).every(({ version }) => isSafeWhileServing(version))
-  await confirmQuorumImpact(session, options, { names, why: 'to defragment it', keepsProcess }, before)
+  await confirmQuorumImpact(session, options, { names, why: 'to defragment it' }, before)
 }
 
 /** Some operations rest for a long time, or cannot be finished while an alarm is active. */

@@ -11,8 +11,8 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { withoutAlarms } from '#observe/active-alarms.ts'
 import { reclaimedMark, wouldRaiseAlarm } from '#observe/data/stored-database.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
-import { hasQuorum, isHealthy, isLeader, memberArguments, successorsOf, voters } from '#observe/members.ts'
-import { failedLinks } from '#observe/network/broken-links.ts'
+import { hasQuorum, isHealthy, isLeader, memberArguments, successorsOf } from '#observe/members.ts'
+import { linkedVoters } from '#observe/network/failed-links.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { catchUp, catchUpName } from '#steps/catch-up.ts'
 import { memberFailure, memberState } from '#steps/scripts/startup-failure.ts'
@@ -63,9 +63,7 @@ export function defragment(cluster: Cluster, finished: Finished, among?: readonl
     barrier: true,
     probe: busyProbe(cluster),
     next: (_, observed) => {
-      // Over a failed link, a stopped member may not come back.
-      const canSpareVoter =
-        failuresSurvived(voters(cluster, observed)) > 0 && failedLinks(cluster, observed).length === 0
+      const canSpareVoter = failuresSurvived(linkedVoters(cluster, observed)) > 0
       const databases = healthyDatabases(observed).filter(({ name }) => among?.includes(name) !== false)
       const next = nextDefrag(databases, defragsIn(finished), { canSpareVoter })
       const node = cluster.nodes.find(({ name }) => name === next?.name)
@@ -126,7 +124,6 @@ function defragChange(cluster: Cluster, node: Node, defrag: Defrag & Database, o
     what: defragNames[way],
     why: `${bytesText(sizeBytes)}${inUseBytes === undefined ? '' : `, of which ${bytesText(inUseBytes)} are in use`}`,
     takesDown: name,
-    keepsProcess: way === 'serving',
     script: withGrowth(
       { text: scripts[way], args: [transferee, ...offline, ...memberArguments(cluster, node)] },
       `${paths.data}/member/snap`,

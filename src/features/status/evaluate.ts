@@ -7,7 +7,7 @@ import { alarmStatus, clusterAlarms } from '#observe/cluster-alarms.ts'
 import { hasMemberData } from '#observe/data/member-data.ts'
 import { ownershipOf } from '#observe/foreign/ownership.ts'
 import { memberCertificates } from '#observe/member-certificates.ts'
-import { cutLinks } from '#observe/network/broken-links.ts'
+import { failedLinks } from '#observe/network/failed-links.ts'
 import { reached, reachedHosts, type ReachedHost } from '#observe/state.ts'
 import { isRestore } from '#preflight/typed-operation.ts'
 import type { StatusSection } from '#session/status-section.ts'
@@ -47,7 +47,7 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     clusterId: clusterId ?? null,
     deployed: isDeployed(reading),
     ...sidesStatus(reading),
-    quorum: quorumStatus(judged, [...broken, ...cutLinks(cluster, reading.observed)], reading.recordedVoters),
+    quorum: quorumStatus(judged, [...broken, ...failedLinks(cluster, reading.observed)], reading.recordedVoters),
     raftTerm: numberOrNull(whole.term),
     revision: numberOrNull(whole.revision),
     members: members.map((member) => withoutFutileRestart(member, broken)),

@@ -1,9 +1,8 @@
 import { warningOf } from '#base/errors.ts'
 import type { ObserveContext } from '#observe/hosts.ts'
-import { failedLinks } from '#observe/network/broken-links.ts'
+import { failedLinks } from '#observe/network/failed-links.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import type { ObservedState } from '#observe/state.ts'
-import { peerNameProblems } from '#preflight/addresses/peer-names.ts'
 import { failedLinkProblem } from '#preflight/peer-links.ts'
 import type { StatusWarning } from '#session/status-section.ts'
 
@@ -11,13 +10,10 @@ import type { StatusWarning } from '#session/status-section.ts'
 export async function readPeerNames(context: ObserveContext, before: ObservedState): Promise<StatusWarning[]> {
   const { cluster } = context
   const observed = await withPeerPorts(context, before, 'names')
-  const unknown = failedLinks(cluster, observed)
-    .filter(({ cause }) => cause === 'unresolved')
+  const problems = failedLinks(cluster, observed)
+    .filter(({ cause }) => cause === 'unresolved' || cause === 'wrong name')
     .map((link) => failedLinkProblem(cluster, link, observed))
-  const wrong = cluster.nodes.flatMap(({ name: from }) =>
-    cluster.nodes.flatMap(({ name: to }) => peerNameProblems(cluster, { from, to }, observed)),
-  )
-  return [...unknown, ...wrong].map(({ error }) => ({
+  return problems.map(({ error }) => ({
     ...warningOf(error),
     message: `${error.message}, so a restarted member may not join again`,
     needsAttention: true,

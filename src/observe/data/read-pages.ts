@@ -9,7 +9,7 @@ export type PageReader<T> = (read: ReadBytes, sizeBytes: number) => T
 /** Reads a few pages of a file that does not change, and leaves it on its host. Throws `BrokenDatabase`. */
 export function readOnHost<T>(
   { connections, signal }: Pick<ObserveContext, 'connections' | 'signal'>,
-  { host, path, sizeBytes }: { host: string; path: string; sizeBytes: number },
+  { host, path, sizeBytes, timeoutMs = 60_000 }: { host: string; path: string; sizeBytes: number; timeoutMs?: number },
   reader: PageReader<T>,
 ): Promise<T> {
   const what = `read the header of ${path}`
@@ -23,7 +23,7 @@ export function readOnHost<T>(
       if ((received += chunk.length) > length) throw new BrokenDatabase('its host has sent too many bytes')
       chunks.push(Buffer.from(chunk))
     }
-    const result = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs: 60_000, stdoutTo })
+    const result = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs, stdoutTo })
     if (result.code !== 0) throw new BrokenDatabase(`it cannot be read: ${result.stderr.trim().slice(0, 200)}`)
     return Buffer.concat(chunks)
   })

@@ -70,7 +70,9 @@ async function readMembers(context: Context, host: NodeName, on: ReachedHost): P
     import('./read-pages.ts'),
     import('#etcd/snapshot/stored-members.ts'),
   ])
-  const stored = await unlessFailing(context, readOnHost(context, { host, path, sizeBytes: Infinity }, storedMembers))
+  // A hanging disk may be the reason why the member has stopped.
+  const file = { host, path, sizeBytes: Infinity, timeoutMs: 15_000 }
+  const stored = await unlessFailing(context, readOnHost(context, file, storedMembers))
   cache.set(connection, { stamp, stored })
   return stored
 }

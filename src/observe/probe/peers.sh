@@ -2,6 +2,11 @@
 # connects, and `all` also reads the firewall.
 . ../network/read-firewall.sh
 mode=$1; shift
+connect() {
+  code=0
+  # shellcheck disable=SC2016 # bash expands them
+  output=$(timeout 2 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2" 2>&1) || code=$?
+}
 probe() {
   # Without this check, an unknown name would look like a blocked port.
   case $2 in
@@ -12,9 +17,9 @@ probe() {
     echo "$1 resolves ${found%%[[:space:]]*}" ;;
   esac
   [ "$mode" != names ] && command -v bash >/dev/null || return 0
-  code=0
-  # shellcheck disable=SC2016 # bash expands them
-  output=$(timeout 2 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$2" "$3" 2>&1) || code=$?
+  connect "$2" "$3"
+  # One slow moment of a busy host must not end a rolling restart.
+  [ "$mode $code" != 'ports 124' ] || connect "$2" "$3"
   # A firewall that rejects connections, such as firewalld, answers "No route to host", or "Permission denied" for IPv6. A free port refuses
   # the connection. A route of the type blackhole makes the address invalid.
   case $output in

@@ -2,9 +2,8 @@ import { DeployError } from '#base/errors.ts'
 import type { Problem } from '#engine/problem.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
-import { failedLinks, linkedVoters } from '#observe/network/broken-links.ts'
+import { failedLinks, linkedVoters } from '#observe/network/failed-links.ts'
 import type { ObservedState } from '#observe/state.ts'
-import { peerNameProblems } from '../addresses/peer-names.ts'
 import { failedLinkProblem } from '../peer-links.ts'
 
 /**
@@ -15,22 +14,17 @@ export function checkRejoin(cluster: Cluster, name: NodeName, observed: Observed
   const all = linkedVoters(cluster, observed)
   const healthy = all.filter(({ health }) => health === 'healthy')
   if (healthy.every((voter) => voter.name !== name)) return undefined
-  // A restart may well repair a link that is only unused.
-  const failed = failedLinks(cluster, observed).filter(({ cause }) => cause !== 'unused')
-  const problemsOf = (from: NodeName, to: NodeName): Problem[] => [
-    ...peerNameProblems(cluster, { from, to }, observed),
-    ...failed.flatMap((link) =>
-      link.from === from && link.to === to ? failedLinkProblem(cluster, link, observed) : [],
-    ),
-  ]
+  // A restart may well give the member the connections that it lacks.
+  const failed = failedLinks(cluster, observed).filter(({ cause }) => cause !== 'no connection')
+  const between = (from: NodeName, to: NodeName) => failed.find((link) => link.from === from && link.to === to)
   const others = healthy
     .filter((voter) => voter.name !== name)
-    .map(({ name: other, leads }) => ({ leads, problem: [...problemsOf(name, other), ...problemsOf(other, name)][0] }))
-  const leader = others.find(({ leads }) => leads)
-  const hasQuorum = 1 + others.filter(({ problem }) => problem === undefined).length >= quorumOf(all.length)
-  const problem = (leader ?? (hasQuorum ? undefined : others.find((other) => other.problem !== undefined)))?.problem
-  if (problem === undefined) return undefined
-  const { code, host, message, tried, answered, next, exitCode } = problem.error
+    .map(({ name: other, leads }) => ({ leads, failure: between(name, other) ?? between(other, name) }))
+  const cutOff = others.filter(({ failure }) => failure !== undefined)
+  const hasQuorum = 1 + others.length - cutOff.length >= quorumOf(all.length)
+  const { failure } = others.find(({ leads }) => leads) ?? (hasQuorum ? undefined : cutOff[0]) ?? {}
+  if (failure === undefined) return undefined
+  const { code, host, message, tried, answered, next, exitCode } = failedLinkProblem(cluster, failure, observed).error
   const explained = `${name} could not join again after a stop: ${message}`
   return { error: new DeployError({ code, host, message: explained, tried, answered, next, exitCode }) }
 }

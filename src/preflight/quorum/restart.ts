@@ -2,50 +2,54 @@ import { exitCode, type Headline } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Change } from '#engine/playbook.ts'
 import { errorOn, refusal, type Problem } from '#engine/problem.ts'
-import { mayTakeDown, neededForLinks, type Verdict } from '#etcd/quorum.ts'
+import { mayTakeDown, type Verdict } from '#etcd/quorum.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { activeAlarms } from '#observe/active-alarms.ts'
 import { isHealthy, learners } from '#observe/members.ts'
-import { linkedVoters } from '#observe/network/broken-links.ts'
+import { linkedVoters } from '#observe/network/failed-links.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { checkRejoin } from './rejoin.ts'
 
-type Stop = Pick<Change<ObservedState>, 'host' | 'what' | 'why' | 'takesDown' | 'keepsProcess'>
+type Stop = Pick<Change<ObservedState>, 'host' | 'what' | 'why' | 'takesDown'>
 
 /** The one rule for every stop: refuses it if the quorum needs the member, or if the member could not join again. */
-export function guard(cluster: Cluster, change: Stop, observed: ObservedState): Problem | undefined {
-  const name = change.takesDown ?? ''
-  const corrupt = guardWhileCorrupt(change, observed)
-  if (corrupt !== undefined) return corrupt
-  const verdict = mayTakeDown(name, linkedVoters(cluster, observed), learners(cluster, observed))
-  const cannotRejoin = change.keepsProcess === true ? undefined : checkRejoin(cluster, name, observed)
-  if (verdict.kind !== 'refused') return cannotRejoin
-  const isFull = activeAlarms(observed).some(({ kind }) => kind === 'NOSPACE')
-  const because = isFull && losesQuorum(verdict.because) ? 'writes-have-stopped' : verdict.because
-  const { code, message, next } = words[because](name)
+export function guard(cluster: Cluster, stop: Stop, observed: ObservedState): Problem | undefined {
+  const refusal = guardWhileCorrupt(stop, observed) ?? guardLinks(cluster, stop, observed)
+  if (refusal !== undefined) return refusal
+  const verdict = verdictOn(cluster, stop, observed)
+  return verdict.kind === 'refused' ? refusalFor(stop, verdict, observed) : undefined
+}
+
+/** The part of `guard` that concerns the links between the members. `--allow-downtime` overrides none of it. */
+export function guardLinks(cluster: Cluster, stop: Stop, observed: ObservedState): Problem | undefined {
+  const verdict = verdictOn(cluster, stop, observed)
+  const isNeeded = verdict.kind === 'refused' && verdict.because === 'links-are-down' && !isOutOfSpace(observed)
+  const cannotRejoin = checkRejoin(cluster, stop.takesDown ?? '', observed)
+  return cannotRejoin ?? (isNeeded ? refusalFor(stop, verdict, observed) : undefined)
+}
+
+function verdictOn(cluster: Cluster, { takesDown = '' }: Stop, observed: ObservedState): Verdict {
+  return mayTakeDown(takesDown, linkedVoters(cluster, observed), learners(cluster, observed))
+}
+
+function refusalFor(stop: Stop, verdict: Extract<Verdict, { kind: 'refused' }>, observed: ObservedState): Problem {
+  const losesQuorum = verdict.because === 'quorum-would-be-lost' || verdict.because === 'links-are-down'
+  const because = losesQuorum && isOutOfSpace(observed) ? 'writes-have-stopped' : verdict.because
+  const { code, message, next } = words[because](stop.takesDown ?? '')
   const isSilent = verdict.because === 'not-known' && reachedHosts(observed).every(([, on]) => !isHealthy(on))
-  const problem = errorOn(change.host, {
+  const problem = errorOn(stop.host, {
     code,
     message,
-    tried: `${change.what} (${change.why})`,
+    tried: `${stop.what} (${stop.why})`,
     answered: verdict.arithmetic,
     next: isSilent ? allTogether() : next,
     exitCode: exitCode.refused,
   })
-  return losesQuorum(because) ? problem : (cannotRejoin ?? { ...problem, allowedBy: '--allow-downtime' })
+  return losesQuorum && because !== 'writes-have-stopped' ? problem : { ...problem, allowedBy: '--allow-downtime' }
 }
 
-/** Like `guard`, for a user who has allowed the downtime, and whose command may yet repair members that are down. */
-export function guardDespiteDowntime(cluster: Cluster, stop: Stop, observed: ObservedState): Problem | undefined {
-  const name = stop.takesDown ?? ''
-  if (!neededForLinks(linkedVoters(cluster, observed)).includes(name))
-    return guardWhileCorrupt(stop, observed) ?? (stop.keepsProcess ? undefined : checkRejoin(cluster, name, observed))
-  const refusal = guard(cluster, stop, observed)
-  return refusal?.allowedBy === undefined ? refusal : undefined
-}
-
-function losesQuorum(because: Because): boolean {
-  return because === 'quorum-would-be-lost' || because === 'links-are-down'
+function isOutOfSpace(observed: ObservedState): boolean {
+  return activeAlarms(observed).some(({ kind }) => kind === 'NOSPACE')
 }
 
 /** While the members' data differs, each healthy member may have the right data. */

@@ -4,9 +4,8 @@ import { refuseUnlessAllowed } from '#engine/refuse.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
-import { failedLinks } from '#observe/network/broken-links.ts'
+import { failedLinks } from '#observe/network/failed-links.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
-import { peerNameProblems } from '#preflight/addresses/peer-names.ts'
 import type { ChangeOptions } from '../options.ts'
 import type { Session } from '../session.ts'
 import type { ClusterProvider } from './etcd-provider.ts'
@@ -50,10 +49,9 @@ function mayBeRefused(cluster: Cluster, on: Session['on'], observed: ObservedSta
   const { nodes } = cluster
   if (nodes.length <= quorumOf(nodes.length)) return areAllHealthy(cluster, observed)
   const targets = nodes.filter(({ name }) => on?.has(name) !== false && reached(observed, name) !== undefined)
-  const hasWrongName = nodes.some(({ name: from }) =>
-    nodes.some(({ name: to }) => peerNameProblems(cluster, { from, to }, observed).length > 0),
-  )
-  return areAllHealthy({ nodes: targets }, observed) && (hasWrongName || failedLinks(cluster, observed).length > 0)
+  // The first restart may give a member the connections that it lacks.
+  const isCut = failedLinks(cluster, observed).some(({ cause }) => cause !== 'no connection')
+  return isCut && areAllHealthy({ nodes: targets }, observed)
 }
 
 interface PredictedStop {

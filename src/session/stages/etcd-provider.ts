@@ -110,6 +110,14 @@ export class EtcdProvider implements ClusterProvider {
     // A restore replaces all data.
     if (this.#options.restores !== undefined) return
     this.#storedLists = await readStoredLists({ ...hosts, cluster: this.#cluster }, this.#parse(readings))
+    const { on, joins, leaves, emit } = this.#options
+    for (const [host, list] of this.#storedLists)
+      if (list === undefined && on?.has(host) !== false && (joins ?? leaves) === undefined)
+        emit({
+          type: 'warning',
+          host,
+          message: 'the member list in its database could not be read, so it was not compared with that of the others',
+        })
   }
 
   readonly observedFrom = (readings: ReadonlyMap<string, HostReading>): ObservedState => {

@@ -15,6 +15,7 @@ export type HostsProvider = Provider<DesiredHosts, ObservedState>
 
 /** Provides the hosts without certificates and binaries. The cluster does not need to exist. */
 export function hostsProvider(cluster: Cluster, recorded: OperationRecord | undefined): HostsProvider {
+  /** The first reading is made without the locks, so no quorum check uses it. */
   let before: ObservedState | undefined
   return {
     probes: (host, when = 'before changes') =>
@@ -23,7 +24,7 @@ export function hostsProvider(cluster: Cluster, recorded: OperationRecord | unde
         .flatMap((node) => [
           hostProbe(cluster, node),
           etcdProbe(cluster, node),
-          ...(when === 'during changes' ? [] : peerPortsProbes(cluster, host, before)),
+          ...(when === 'during changes' || before === undefined ? [] : peerPortsProbes(cluster, host, before)),
         ]),
     observedFrom: (readings) =>
       (before = withOneSide({

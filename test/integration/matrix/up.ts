@@ -47,5 +47,6 @@ function freshCommands({ state, auth }: Cell): number {
 }
 
 function expectCommands(run: Run, most: number): void {
+  expect(summaryOf(run).commands).toHaveProperty('node1')
   for (const [host, count] of Object.entries(summaryOf(run).commands)) expect(count, host).toBeLessThanOrEqual(most)
 }

@@ -19,7 +19,7 @@ function messages(of: Cluster, parts: Partial<ReachedHost> = {}): string[] {
   )
   const [node, on] = [of.nodes.find(({ name }) => name === 'node2'), hosts.get('node2')]
   if (node === undefined || on === undefined) throw new Error('no node2')
-  const links = peerLinkProblems(of, node, { hosts }, { targets: ['node2'], renewed: [], changesMembers: false })
+  const links = peerLinkProblems(of, node, { hosts }, { targets: ['node2'], newMembers: [], changesMembers: false })
   return errorsOf([...networkProblems(of, node, on), ...links]).map(({ message }) => message)
 }
 

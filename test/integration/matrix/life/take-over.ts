@@ -14,7 +14,7 @@ import { addressOf, ipOf, portsOf, sshHostOf } from '../places.ts'
 import { loginOptions } from './every-day.ts'
 
 export async function fromSecondController(controller: Controller): Promise<void> {
-  if (controller.cell.state === 'local') return controller.expectRefused('state fetch', [], /state/)
+  if (controller.cell.state === 'local') return controller.expectRefused('state fetch', [], /has no state/)
   const second = await fetchState(controller)
   await controller.run('status', [], second)
   await controller.run('restart', ['--on', 'node1', ...controller.downtime], second)

@@ -7,7 +7,7 @@ import { successorsOf } from '#observe/members.ts'
 import type { ObservedState, PeerPort, PeerReached, ReachedHost } from '#observe/state.ts'
 import { peerLinkProblems } from '#preflight/peer-links.ts'
 import { checkQuorumToRemove } from '#preflight/quorum/members.ts'
-import { guard, guardDespiteDowntime } from '#preflight/quorum/restart.ts'
+import { guard, guardLinks } from '#preflight/quorum/restart.ts'
 import { arithmeticWithout } from '#steps/stop.ts'
 import { noColors } from '#ui/colors.ts'
 import { cluster, etcd, host, memberDirectories, metrics, reading, stopped } from '../../observe/samples.ts'
@@ -32,7 +32,7 @@ const codes = (state: ObservedState, check = guard): unknown[] =>
 describe('the quorum check', () => {
   test.each<PeerPort>(['blocked', 'rejected', 'refused', 'unroutable'])('keeps the leader if a port is %s', (port) => {
     const state = observed({ node2: finds('node3', port) })
-    for (const check of [guard, guardDespiteDowntime])
+    for (const check of [guard, guardLinks])
       expect(codes(state, check)).toEqual(['quorum-at-risk', undefined, undefined])
     expect(arithmeticWithout(three, state, new Set(['node1']))).toContain('no link between node2 and node3')
     expect(checkQuorumToRemove(three, { id: 'a1', name: 'node1' }, state)).toHaveLength(1)
@@ -59,11 +59,15 @@ describe('the quorum check', () => {
     expect(codes(observed(parts))).toEqual([undefined, undefined, undefined])
   })
 
-  test('keeps a member that could not find the leader again, unless it keeps its process', () => {
+  test('keeps a member that could not find the leader again, and the one that then holds the cluster together', () => {
     const state = observed({ node3: finds('node1', 'unresolved') })
-    expect(codes(state)).toEqual([undefined, undefined, 'peer-name-unknown'])
-    expect(guard(three, { ...stop('node3'), keepsProcess: true }, state)).toBeUndefined()
+    expect(codes(state)).toEqual([undefined, 'quorum-at-risk', 'peer-name-unknown'])
     expect(checkQuorumToRemove(three, { id: 'c3', name: 'node3' }, state)).toEqual([])
+  })
+
+  test('does not count a link whose name leads to another host', () => {
+    const peerAddresses = new Map([['node3', '127.0.1.1']])
+    expect(codes(observed({ node2: { peerAddresses } }))[0]).toBe('quorum-at-risk')
   })
 
   test('keeps the leader if nobody could find it again', () => {
@@ -80,10 +84,10 @@ describe('the quorum check', () => {
 describe('the check of a host', () => {
   const dials = (...ports: [string, PeerReached][]): Partial<ReachedHost> => ({ peers: new Map(ports) })
   const down = { process: undefined, etcd: undefined }
-  const problems = (state: ObservedState, renewed: string[] = []): string[] =>
+  const problems = (state: ObservedState, newMembers: string[] = []): string[] =>
     three.nodes
       .flatMap((node): Problem[] =>
-        peerLinkProblems(three, node, state, { targets: names, renewed, changesMembers: renewed.length > 0 }),
+        peerLinkProblems(three, node, state, { targets: names, newMembers, changesMembers: newMembers.length > 0 }),
       )
       .map(({ error, warning }) => `${warning ? 'warning' : 'error'} on ${error.host}`)
 
@@ -105,7 +109,7 @@ describe('the check of a host', () => {
 test('the leader hands over to a member with all its links', () => {
   const five = observed({ node2: finds('node3', 'blocked') })
   const node4 = host(three, 'node4', { etcd: etcd(three, 'node4', {}, { memberId: 'd4', raftAppliedIndex: 1n }) })
-  expect(successorsOf({ hosts: new Map([...five.hosts, ['node4', node4]]) }, 'node1')).toMatch(/^d4 /)
+  expect(successorsOf({ hosts: new Map([...five.hosts, ['node4', node4]]) }, 'node1')).toBe('d4')
 })
 
 test('status names the member that holds the cluster together', () => {

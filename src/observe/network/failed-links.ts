@@ -5,17 +5,20 @@ import { canonicalIp } from '#pki/sans.ts'
 import { isHealthy, isLeader, memberOfNode, voters } from '../members.ts'
 import { reached, type ObservedState, type PeerPort, type ReachedHost } from '../state.ts'
 import { hasConnectionTo } from './peer-connections.ts'
-import { takenPorts } from './port-conflicts.ts'
+import { wrongHostOfName } from './peer-names.ts'
 
 /** A member that cannot use the peer port of another one. */
 export interface FailedLink {
   from: NodeName
   to: NodeName
-  /** `unused`: the host can connect, but its member has no connection, for example because it is rejected. */
-  cause: Exclude<PeerPort, 'open'> | 'unused'
+  /** `no connection`: the host can connect, but its member does not, for example because it is rejected. */
+  cause: Exclude<PeerPort, 'open'> | 'wrong name' | 'no connection'
 }
 
-/** Returns the failed links between healthy members, one for each direction. What was not read is not among them. */
+/**
+ * Returns the failed links between healthy members, one for each direction. What was not read is not among them. A link
+ * that only lives on open connections has failed too, as the next restart at either end would end it.
+ */
 export function failedLinks(cluster: Cluster, observed: ObservedState): FailedLink[] {
   const members = cluster.nodes.flatMap((node) => {
     const on = reached(observed, node.name)
@@ -26,20 +29,18 @@ export function failedLinks(cluster: Cluster, observed: ObservedState): FailedLi
     // A member without a visible connection to any peer may use a proxy, or run in a container.
     const showsConnections = others.some(({ urls }) => hasConnectionTo(from.on, urls))
     return others.flatMap((to) => {
-      const cause = failureOfPort(from.on, to) ?? (showsConnections && isUnused(from.on, to) ? 'unused' : undefined)
-      return cause === undefined ? [] : { from: from.node.name, to: to.node.name, cause }
+      const link = { from: from.node.name, to: to.node.name }
+      if (wrongHostOfName(cluster, link, observed) !== undefined) return { ...link, cause: 'wrong name' as const }
+      const cause =
+        failureOfPort(from.on, to) ?? (showsConnections && lacksConnection(from.on, to) ? 'no connection' : undefined)
+      return cause === undefined ? [] : { ...link, cause }
     })
   })
 }
 
-/** Returns the links that the quorum cannot count on. Open connections go on working when a name no longer resolves. */
-export function cutLinks(cluster: Cluster, observed: ObservedState): FailedLink[] {
-  return failedLinks(cluster, observed).filter(({ cause }) => cause !== 'unresolved')
-}
-
 /** Returns the voters as the quorum check needs them. */
 export function linkedVoters(cluster: Cluster, observed: ObservedState): Voter[] {
-  const cut = cutLinks(cluster, observed)
+  const cut = failedLinks(cluster, observed)
   return voters(cluster, observed).map((voter) => {
     const on = reached(observed, voter.name)
     const cutFrom = cut.filter(({ from }) => from === voter.name).map(({ to }) => to)
@@ -47,10 +48,17 @@ export function linkedVoters(cluster: Cluster, observed: ObservedState): Voter[]
   })
 }
 
+/** Sorts the nodes with the fewest failed links first. etcd refuses a change of members through one that lacks links. */
+export function bestLinkedFirst(cluster: Cluster, observed: ObservedState): Node[] {
+  const failed = failedLinks(cluster, observed)
+  const count = ({ name }: Node): number => failed.filter(({ from, to }) => from === name || to === name).length
+  return cluster.nodes.toSorted((a, b) => count(a) - count(b))
+}
+
 /** Returns the members that this host cannot dial, whether or not its member is restarted. */
 export function undialable(cluster: Cluster, host: NodeName, observed: ObservedState): NodeName[] {
   return failedLinks(cluster, observed).flatMap(({ from, to, cause }) =>
-    from === host && cause !== 'unused' ? to : [],
+    from === host && cause !== 'no connection' ? to : [],
   )
 }
 
@@ -77,14 +85,15 @@ function failureOfPort(from: ReachedHost, { node, on }: Peer): FailedLink['cause
   return port === 'open' || (port === 'refused' && !hasListened(node, on, from)) ? undefined : port
 }
 
-function isUnused(from: ReachedHost, { on, urls }: Peer): boolean {
+function lacksConnection(from: ReachedHost, { on, urls }: Peer): boolean {
   return [from, on].every(({ process }) => (process?.upS ?? 0) >= connectS) && !hasConnectionTo(from, urls)
 }
 
 /** Whether the member had opened its peer port before the other host was read. */
 function hasListened(node: Node, on: ReachedHost, reader: ReachedHost): boolean {
   const startedMs = on.clock.latestMs - (on.process?.upS ?? 0) * 1000
-  const listens = takenPorts(node, on.listening).some(({ what }) => what === 'peer')
+  const dialled = ['0.0.0.0', '::', node.peer.listen, reader.peerAddresses?.get(node.name)]
+  const listens = on.listening.some(({ address, port }) => port === node.peer.port && dialled.includes(address))
   return listens && startedMs + listenMs < reader.clock.latestMs
 }
 
