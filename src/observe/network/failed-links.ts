@@ -1,6 +1,7 @@
 import type { Voter } from '#etcd/quorum.ts'
 import { placeIn } from '#etcd/reported-url.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
+import { socketsIn } from '#inventory/network/listening.ts'
 import { canonicalIp } from '#pki/sans.ts'
 import { isHealthy, isLeader, memberOfNode, voters } from '../members.ts'
 import { reached, type ObservedState, type PeerPort, type ReachedHost } from '../state.ts'
@@ -93,7 +94,8 @@ function lacksConnection(from: ReachedHost, { on, urls }: Peer): boolean {
 function hasListened(node: Node, on: ReachedHost, reader: ReachedHost): boolean {
   const startedMs = on.clock.latestMs - (on.process?.upS ?? 0) * 1000
   const dialled = ['0.0.0.0', '::', node.peer.listen, reader.peerAddresses?.get(node.name)]
-  const listens = on.listening.some(({ address, port }) => port === node.peer.port && dialled.includes(address))
+  const sockets = socketsIn(on.process?.environment['ETCD_LISTEN_PEER_URLS'] ?? '')
+  const listens = sockets.some(({ address, port }) => port === node.peer.port && dialled.includes(address))
   return listens && startedMs + listenMs < reader.clock.latestMs
 }
 

@@ -18,10 +18,18 @@ const names = ['node1', 'node2', 'node3']
 /** node1 leads. */
 function observed(parts: Record<string, Partial<ReachedHost>>): ObservedState {
   const hosts = three.nodes.map(({ name, peer: { address, port } }) => {
-    const own = { files: memberDirectories(), addresses: [{ address, device: '' }], listening: [{ address, port }] }
+    const own = {
+      files: memberDirectories(),
+      addresses: [{ address, device: '' }],
+      process: listening(`${address}:${port}`),
+    }
     return [name, host(three, name, { ...own, ...parts[name] })] as const
   })
   return { hosts: new Map(hosts) }
+}
+
+function listening(place: string, upS = 90): ReachedHost['process'] {
+  return { executable: '', upS, environment: { ETCD_LISTEN_PEER_URLS: `http://${place}` } }
 }
 
 const finds = (to: string, port: PeerPort): Partial<ReachedHost> => ({ peerPorts: new Map([[to, port]]) })
@@ -49,11 +57,11 @@ describe('the quorum check', () => {
     ['a member whose connections are not visible', { node2: { etcd: etcd(three, 'node2', { peerConnections: [] }) } }],
     [
       'a port that was tried before its member had started',
-      { node2: finds('node3', 'refused'), node3: { process: { executable: '', upS: 1, environment: {} } } },
+      { node2: finds('node3', 'refused'), node3: { process: listening('10.0.0.3:2380', 1) } },
     ],
     [
       'an address at which the member does not listen yet',
-      { node2: finds('node3', 'refused'), node3: { listening: [] } },
+      { node2: finds('node3', 'refused'), node3: { process: listening('10.0.1.3:2380') } },
     ],
   ])('does not refuse for %s', (_, parts) => {
     expect(codes(observed(parts))).toEqual([undefined, undefined, undefined])
