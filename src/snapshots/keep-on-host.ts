@@ -3,12 +3,13 @@ import { shellFile } from '#base/shell-file.ts'
 import { hostOf } from '#engine/observe.ts'
 import { runScript } from '#engine/run-script.ts'
 import { task } from '#engine/task.ts'
-import type { Cluster } from '#inventory/model.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
 import type { ObserveContext } from '#observe/hosts.ts'
 import type { ObservedState } from '#observe/state.ts'
+import { saveInTurn } from './in-turn.ts'
 import { saveTimeoutMs } from './save-script.ts'
-import { healthiest } from './take.ts'
+import { snapshotSources } from './take.ts'
 
 /**
  * Saves a verified snapshot on a host that stays in the cluster, for clusters without backups. The snapshot is never
@@ -19,9 +20,20 @@ export async function keepOnHost(
   observed: ObservedState,
   name: string,
 ): Promise<void> {
-  const { cluster, connections, emit, signal } = session
+  const { cluster } = session
   const nodes = cluster.nodes.filter((node) => node.name !== without && node.name !== leaving)
-  const { node, sizeBytes } = healthiest({ ...cluster, nodes }, observed)
+  await saveInTurn(session, snapshotSources({ ...cluster, nodes }, observed), (source) => saveOn(session, source, name))
+}
+
+export function keptDirectory({ service }: Cluster): string {
+  return `/var/backups/${service.name}-snapshots`
+}
+
+async function saveOn(
+  { cluster, connections, emit, signal }: ObserveContext,
+  { node, sizeBytes }: { node: Node; sizeBytes: number },
+  name: string,
+): Promise<void> {
   const host = hostOf(connections, node.name)
   const file = `${keptDirectory(cluster)}/${name}`
   // The member must keep room for a defragmentation.
@@ -42,10 +54,6 @@ export async function keepOnHost(
       })
   })
   emit({ type: 'note', message: `snapshot saved on ${node.name}: ${file}; delete it when you no longer need it` })
-}
-
-export function keptDirectory({ service }: Cluster): string {
-  return `/var/backups/${service.name}-snapshots`
 }
 
 const exitDamaged = 65

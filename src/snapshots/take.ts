@@ -14,8 +14,10 @@ import { isHealthy, isLeader, voters } from '#observe/members.ts'
 import { reached, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { refuseWithoutLogin } from '#preflight/etcd-auth.ts'
 import { refuseExisting } from '#transfer/part-files.ts'
+import { SourceFailed } from '#transfer/receive.ts'
 import { durationText } from '#ui/units.ts'
-import { download, type SavedSnapshot } from './download.ts'
+import { download, type Download, type SavedSnapshot } from './download.ts'
+import { saveInTurn } from './in-turn.ts'
 import { interruptedDownload } from './interrupted.ts'
 
 export type { SavedSnapshot } from './download.ts'
@@ -27,7 +29,7 @@ export interface SnapshotOptions {
   resumes?: true
 }
 
-/** Saves a snapshot from the healthiest member. The new local file appears only after the snapshot is verified. */
+/** Saves a snapshot from the healthiest member that can give one. The new file appears only after it is verified. */
 export async function takeSnapshot(
   context: ObserveContext,
   file: string,
@@ -38,33 +40,44 @@ export async function takeSnapshot(
   const { cluster, observed } = await observeMembers(context)
   refuseWithoutLogin(cluster, observed)
   const nodes = cluster.nodes.filter((node) => node.name !== without)
-  const { mayLackWrites, clusterId, ...from } = healthiest({ ...cluster, nodes }, observed)
+  const sources = snapshotSources({ ...cluster, nodes }, observed)
+  const [best] = sources
+  const { mayLackWrites, clusterId } = best
   const resumableIn = resumes && !mayLackWrites ? clusterId : undefined
   const interrupted =
     resumableIn === undefined
       ? undefined
       : await interruptedDownload({ ...context, cluster: { ...cluster, nodes } }, resumableIn, file)
-  const node = nodes.find((each) => each.name === interrupted?.node) ?? from.node
-  const { name } = node
   if (interrupted !== undefined)
     context.emit({
       type: 'warning',
       next: [`for a new one, press Ctrl-C, and delete ${dirname(resolve(file))}/.snapshot-*`],
       message: `the snapshot is that of an interrupted run, and has the data of ${durationText(1000 * interrupted.ageS)} ago`,
     })
-  if (mayLackWrites)
-    context.emit({
-      type: 'warning',
-      message: `the cluster has no quorum: the snapshot has the data of ${name}, which may lack the last writes`,
-    })
   warnOfV2Keys(context, observed)
-  const host = hostOf(connections, name)
-  const named = { id: 'snapshot', what: `save a snapshot through ${name}`, host: host.name }
-  const begunMs = Date.now()
-  const saved = await task(context.emit, named, (onProgress) =>
-    download({ ...context, cluster, ...from, node, host, file, onProgress, resumableIn, resumed: interrupted?.kept }),
+  const save = async ({ node, sizeBytes, resumed }: Choice & Pick<Download, 'resumed'>): Promise<SavedSnapshot> => {
+    if (mayLackWrites)
+      context.emit({
+        type: 'warning',
+        message: `the cluster has no quorum: the snapshot has the data of ${node.name}, which may lack the last writes`,
+      })
+    const host = hostOf(connections, node.name)
+    const named = { id: 'snapshot', what: `save a snapshot through ${node.name}`, host: host.name }
+    const begunMs = Date.now()
+    const saved = await task(context.emit, named, (onProgress) =>
+      download({ ...context, cluster, node, sizeBytes, host, file, onProgress, resumableIn, resumed }),
+    )
+    if (!mayLackWrites && resumed === undefined) markSavedTime(saved, begunMs)
+    return saved
+  }
+  const holder = nodes.find(({ name }) => name === interrupted?.node)
+  const saved = await saveInTurn(
+    context,
+    holder === undefined ? sources : [{ ...best, node: holder, resumed: interrupted?.kept }, ...sources],
+    save,
+    // A download that has only lost its connection can be resumed, and a full disk of the controller stays full.
+    (error) => error instanceof SourceFailed,
   )
-  if (!mayLackWrites && interrupted === undefined) markSavedTime(saved, begunMs)
   return mayLackWrites ? { ...saved, mayLackWrites } : saved
 }
 
@@ -77,11 +90,10 @@ interface Choice {
 }
 
 /**
- * Returns the healthy voter with the most recent data. Uses the leader only if no other voter is healthy. Without
- * quorum, none is healthy, but each that answers still gives a snapshot: it may be the only way to a new cluster with
- * this data.
+ * Returns the healthy voters: first the one with the most recent data, and the leader last. Without quorum, none is
+ * healthy, but each that answers still gives a snapshot: it may be the only way to a new cluster with this data.
  */
-export function healthiest(cluster: Cluster, observed: ObservedState): Choice {
+export function snapshotSources(cluster: Cluster, observed: ObservedState): [Choice, ...Choice[]] {
   const voters = cluster.nodes
     .flatMap((node) => {
       const on = reached(observed, node.name)
@@ -89,10 +101,15 @@ export function healthiest(cluster: Cluster, observed: ObservedState): Choice {
       return on === undefined || status === undefined || status.isLearner ? [] : [{ node, on, status }]
     })
     .toSorted((a, b) => Number(isLeader(a.on)) - Number(isLeader(b.on)) || applied(b.on) - applied(a.on))
-  const best = voters.find(({ on }) => isHealthy(on)) ?? voters[0]
+  const healthy = voters.filter(({ on }) => isHealthy(on))
+  const [best, ...others] = (healthy.length > 0 ? healthy : voters).map(({ node, on, status }): Choice => ({
+    node,
+    sizeBytes: status.dbSizeBytes,
+    clusterId: status.clusterId,
+    mayLackWrites: !isHealthy(on),
+  }))
   if (best === undefined) throw noVoter(cluster, observed)
-  const { dbSizeBytes: sizeBytes, clusterId } = best.status
-  return { node: best.node, sizeBytes, clusterId, mayLackWrites: !isHealthy(best.on) }
+  return [best, ...others]
 }
 
 function applied(on: ReachedHost): number {

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Host, RunOptions, RunResult } from '#host/host.ts'
 import { download } from '#snapshots/download.ts'
 import { parseHeader } from '#snapshots/save-script.ts'
-import { healthiest } from '#snapshots/take.ts'
+import { snapshotSources } from '#snapshots/take.ts'
 import { refuseExisting } from '#transfer/part-files.ts'
 import { cluster, endpoint, etcd, host, reading, stopped } from '../observe/samples.ts'
 
@@ -141,12 +141,17 @@ describe('the header', () => {
 })
 
 describe('the member for a snapshot', () => {
-  const chosen = (hosts: Parameters<typeof reading>[0]) => healthiest(three, reading(hosts).observed).node.name
+  const chosen = (hosts: Parameters<typeof reading>[0]) => snapshotSources(three, reading(hosts).observed)[0].node.name
   const applied = (name: string, raftAppliedIndex: bigint) =>
     host(three, name, { etcd: etcd(three, name, {}, { raftAppliedIndex }) })
 
   test('is the follower with the most recent data', () => {
     expect(chosen({ node2: applied('node2', 90n), node3: applied('node3', 95n) })).toBe('node3')
+  })
+
+  test('is each healthy voter in turn, the leader last', () => {
+    const { observed } = reading({ node2: stopped(three, 'node2') })
+    expect(snapshotSources(three, observed).map(({ node }) => node.name)).toEqual(['node3', 'node1'])
   })
 
   test('is the leader if no other member is healthy', () => {
@@ -166,11 +171,11 @@ describe('the member for a snapshot', () => {
       node2: stopped(three, 'node2'),
       node3: stopped(three, 'node3'),
     })
-    expect(healthiest(three, observed)).toMatchObject({ node: { name: 'node1' }, mayLackWrites: true })
+    expect(snapshotSources(three, observed)[0]).toMatchObject({ node: { name: 'node1' }, mayLackWrites: true })
   })
 
   test('does not exist if no member answers, and the error shows the arithmetic', () => {
     const { observed } = reading(Object.fromEntries(three.nodes.map(({ name }) => [name, stopped(three, name)])))
-    expect(() => healthiest(three, observed)).toThrow(/quorum needs 2 of 3 members, 0 are healthy/)
+    expect(() => snapshotSources(three, observed)).toThrow(/quorum needs 2 of 3 members, 0 are healthy/)
   })
 })
