@@ -5,6 +5,7 @@ import { isHealthy, isLeader } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { BeforeChange } from '#session/operation/snapshot-before.ts'
 import type { Session } from '#session/session.ts'
+import { saveInTurn } from '#snapshots/in-turn.ts'
 import { saveOn } from './now.ts'
 
 /**
@@ -24,12 +25,13 @@ export async function backUpBeforeChange(before: BeforeChange, observed: Observe
   const find = async (): Promise<BackupJson | undefined> =>
     (await readBackups(session)).find((backup) => isFresh(backup, present))
   // A follower has more time than the leader.
-  const [host] = healthy
+  const [host, ...others] = healthy
     .filter(([name]) => name !== leaving)
     .toSorted(([, a], [, b]) => Number(isLeader(a)) - Number(isLeader(b)))
     .map(([name]) => name)
   let backup = await find()
-  if (backup === undefined && host !== undefined) backup = await saveAndFind(session, host, find)
+  if (backup === undefined && host !== undefined)
+    backup = await saveInTurn(session, [host, ...others], (each) => saveAndFind(session, each, find))
   if (backup === undefined) throw noBackup()
   session.emit({
     type: 'note',
