@@ -32,8 +32,10 @@ export function allowInFapolicyd(bin: string): string {
 
 export interface FailedMember {
   name: string
-  /** The other members have quorum without it, so that it can be removed and added again. */
-  canBeReplaced: boolean
+  /** The other members have quorum without it, so that it can be removed and added again. Undefined if unknown. */
+  canBeReplaced: boolean | undefined
+  /** The member is being added, so its data is a new copy. */
+  isNew?: boolean
 }
 
 interface Entry {
@@ -47,10 +49,13 @@ interface Entry {
 /**
  * Advises `member replace` only if the other members have quorum. Otherwise this member's data may be the best copy.
  */
-function replaceIt({ name, canBeReplaced }: FailedMember): string {
-  return canBeReplaced
-    ? `let it copy the data of the others: ${suggest`member replace ${name}`}`
-    : `keep its data, as the others have no quorum. If they cannot be repaired, form a new cluster with the data that is left: ${suggest`recover`}`
+function replaceIt({ name, canBeReplaced, isNew }: FailedMember): string {
+  if (isNew === true && canBeReplaced === true) return 'check the disk of its host (`dmesg`), as this member is new'
+  const replace = `let it copy the data of the others: ${suggest`member replace ${name}`}`
+  const recover = `If they cannot be repaired, form a new cluster with the data that is left: ${suggest`recover`}`
+  if (canBeReplaced === undefined)
+    return `see with ${suggest`status`} whether the others have a quorum. If so, ${replace}. If not, keep its data. ${recover}`
+  return canBeReplaced ? replace : `keep its data, as the others have no quorum. ${recover}`
 }
 
 const table: Entry[] = [
@@ -171,8 +176,9 @@ const table: Entry[] = [
     pattern: /(\/\S+): read-only file system/i,
     code: 'disk-read-only',
     reason: 'etcd cannot write, because a file system is read-only for it',
-    next: (_, [, path]) =>
-      `see findmnt -T ${path} on the host: a file system with "ro" was mounted so, or its disk fails (dmesg). Without "ro", the path is outside the directories that the unit lets etcd write to`,
+    // findmnt prints nothing for a file that etcd could not create.
+    next: (_, [, path = '']) =>
+      `see findmnt -T ${dirname(path)} on the host: a file system with "ro" was mounted so, or its disk fails (dmesg). Without "ro", the path is outside the directories that the unit lets etcd write to`,
   },
   {
     pattern: /(?:(\/\S+): )?permission denied/i,
