@@ -8,7 +8,15 @@ import { outsideClientUrls, peerUrl } from '#inventory/network/urls.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { neededBytes } from '#observe/data/stored-database.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
-import { isHealthy, mayBeMember, memberArguments, memberList, memberOfNode, withMembers } from '#observe/members.ts'
+import {
+  hasQuorum,
+  isHealthy,
+  mayBeMember,
+  memberArguments,
+  memberList,
+  memberOfNode,
+  withMembers,
+} from '#observe/members.ts'
 import { reached, reachedHosts, withHost, type ObservedState } from '#observe/state.ts'
 import { hostChange } from '#steps/host-change.ts'
 import { startMember } from '#steps/scripts/start-and-restart.ts'
@@ -107,7 +115,7 @@ export const startNewMember: EtcdStep = {
         ),
         timeoutMs: longestMs,
         stateOf: memberState,
-        explain: memberFailure(cluster, node, 'start the member', false),
+        explain: memberFailure(cluster, node, 'start the member', hasQuorum(cluster, observed), { isNew: true }),
         after: (now) => {
           const { etcd, ...runs } = healthyAfterStart(now, member)
           return { ...runs, etcd: { ...etcd, healthy: !isLearner, answers: true } }

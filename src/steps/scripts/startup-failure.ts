@@ -6,13 +6,19 @@ import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { withoutClients } from '#observe/log-without-clients.ts'
 import { addressOf } from '#observe/network/peer-connections.ts'
 
-/** Converts the output of report.sh into an error. */
+/**
+ * Converts the output of report.sh into an error. `hadQuorum` is the state before the change. `isNew`: the member is
+ * being added.
+ */
 export function memberFailure(
-  { service }: Pick<Cluster, 'service'>,
+  { service, nodes }: Pick<Cluster, 'service' | 'nodes'>,
   { name: host, timeouts }: Node,
   tried: string,
-  canBeReplaced: boolean,
+  hadQuorum: boolean,
+  { isNew = false } = {},
 ) {
+  // Members that start together may have gained a quorum since, and one of two voters takes the quorum with it.
+  const canBeReplaced = hadQuorum && (isNew || nodes.length > 2) ? true : undefined
   const patience = `${Math.round(timeouts.startMs / 1000)} s`
   return ({ stdout, stderr, code }: { stdout: string; stderr: string; code: number }): ErrorFacts => {
     const report = section(stdout, 'report')
@@ -30,7 +36,7 @@ export function memberFailure(
           "to wait longer: ssh: { timeouts: { start: '30m' } } in the inventory",
         ],
       }
-    const found = diagnose(`${withoutClients(journal)}\n${report}`, { name: host, canBeReplaced })
+    const found = diagnose(`${withoutClients(journal)}\n${report}`, { name: host, canBeReplaced, isNew })
     const hasCrashed = /^ActiveState=(failed|inactive)$/m.test(report) || /^NRestarts=[1-9]/m.test(report)
     const symptom = hasCrashed ? 'its process ended' : `it was not healthy after ${patience}`
     const peers = unreachedPeers(host, stdout)
@@ -46,14 +52,20 @@ export function memberFailure(
       next: [
         ...[peers?.why ?? found].flatMap((why) => why?.next ?? []),
         // While the others have quorum, a restart costs nothing, and the member may only need a new start.
-        ...(hasCrashed || peers !== undefined || rolledBack !== undefined || !canBeReplaced
+        ...(hasCrashed || peers !== undefined || rolledBack !== undefined || !hadQuorum || isNew
           ? []
           : [`or restart it: ${suggest`restart --on ${host}`}`]),
+        ...(isNew && hadQuorum ? [startOver(host)] : []),
         ...[afterRollback[rolledBack ?? ''] ?? []].flat(),
         `more: journalctl -u ${service.name} on ${host}`,
       ],
     }
   }
+}
+
+/** A repeated command would start the new member with the same data, and `restart` refuses a member that is joining. */
+function startOver(host: NodeName): string {
+  return `to begin again with new data: ${suggest`member remove ${host}`}, enter the node in the inventory again, and run ${suggest`member add ${host}`}`
 }
 
 const afterRollback: Partial<Record<string, string>> = {
