@@ -109,7 +109,7 @@ export async function runLocked<W, S, T>(
       await refresh()
       return checked()
     })
-    const takesDown = planned.wave.some((change) => change.takesDown !== undefined)
+    const takesDown = planned.wave.some(isGuarded)
     const isOld = (reading: HostReading | undefined): boolean =>
       reading?.kind !== 'read' || !fitForQuorumCheck.has(reading) || Date.now() - reading.endedAtMs > guardedReadingMs
     if (takesDown) markStale(isOld)
@@ -117,7 +117,7 @@ export async function runLocked<W, S, T>(
     await refresh(takesDown ? 'before a stop' : 'during changes')
     const again = await checked()
     // The new readings may show a need to stop a member, for which they lack facts.
-    return !takesDown && again.wave.some((change) => change.takesDown !== undefined) ? plan(stage) : again
+    return !takesDown && again.wave.some(isGuarded) ? plan(stage) : again
   }
 
   /** Returns false if the user was asked: the hosts may have changed meanwhile, so the wave must be planned again. */
@@ -220,6 +220,10 @@ const guardedReadingMs = 2000
 /** Long enough for an election, which takes one or two seconds. */
 const maxWaits = 10
 const waitMs = 1000
+
+function isGuarded<S>({ takesDown, needsFreshReading }: Change<S>): boolean {
+  return takesDown !== undefined || needsFreshReading === true
+}
 
 /** Stops the run if a change is needed a third time, as it evidently does not work. */
 function countAttempt<S>(applied: Map<string, number>, change: Change<S>): void {

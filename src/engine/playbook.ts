@@ -34,6 +34,8 @@ export interface Change<S> {
   diff?: string
   /** The member that cannot serve during the change. The quorum check reads all hosts again before it. */
   takesDown?: string
+  /** The change is safe only in the present state, so all hosts are read and checked again before it. */
+  needsFreshReading?: true
   /** The script only waits, for example until a member is healthy. The host does not count as changed. */
   waits?: true
   /** The script runs on the host as root. A nonzero exit status skips the later changes of this host only. */
