@@ -78,7 +78,7 @@ export async function abortOperation(
     const notOn = movedBack?.(operation)
     const leaving = notOn !== undefined && { notOn, elsewhere: context.connections }
     await withdrawIntent({ ...intentOf(session, cancelled), ...leaving }, { ...context, signal })
-    emit({ type: 'note', message: `${name} is cancelled; it had not changed any member` })
+    emit({ type: 'note', message: `${name} is cancelled; ${progress.doubt ?? 'it had not changed any member'}` })
     noteSuspended(session, cancelled)
     warnOfCopies(session, operation)
     return exitCode.done

@@ -43,8 +43,11 @@ export interface KnownOperation {
 /**
  * The changes that an unfinished operation has made on the hosts and in etcd. With `nothing`, it can be cancelled. With
  * `changed`, `next` has the commands that finish it or roll it back. With `unknown`, too few hosts were reachable.
+ * `doubt` names a change that cannot be ruled out, if cancelling is the only way to a repair.
  */
-export type Progress = { kind: 'nothing' } | { kind: 'changed' | 'unknown'; why: string; next: string[] }
+export type Progress =
+  | { kind: 'nothing'; doubt?: string }
+  | { kind: 'changed' | 'unknown'; why: string; next: string[] }
 
 export const nothingChanged: Progress = { kind: 'nothing' }
 
