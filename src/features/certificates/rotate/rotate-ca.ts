@@ -20,6 +20,7 @@ import { beginOperation } from '#session/operation/record.ts'
 import { runOperation, type BeforeRun, type Plan } from '#session/operation/run.ts'
 import type { Session } from '#session/session.ts'
 import { refuseMismatch } from '#session/stages/preflight-run.ts'
+import { withoutNewNodes } from '#session/without-new-nodes.ts'
 import { announcedPause, hasCurrentBundle } from '../announced-pause.ts'
 import { PauseDeliveries } from '../pause-deliveries.ts'
 import { checkMoveToSigner, refuseImportBesideSigner, signAhead } from '../signer/rotation.ts'
@@ -76,11 +77,13 @@ function confirmRotation(store: PkiStore, claim: OperationRecord, options: Rotat
 }
 
 async function decide(
-  session: Session,
+  whole: Session,
   options: RotateOptions,
   store: PkiStore,
   { observed, own }: BeforeRun,
 ): Promise<Plan | undefined> {
+  // A rotation can pause for months, and a node that was entered meanwhile must not keep it from ending.
+  const session = own === undefined ? whole : withoutNewNodes(whole, observed)
   const { cluster, emit } = session
   const deliveries = new PauseDeliveries(cluster, options)
   const nothing = own === undefined ? nothingToDo(store, options) : undefined
@@ -112,7 +115,7 @@ async function decide(
         await confirmRestarts(session, options, 'to trust other CAs', observed)
     },
     snapshot: { of: session },
-    run: (_, about) => runRotation(rotation, about),
+    run: (_, about) => runRotation(rotation, { ...about, intent: { ...about.intent, elsewhere: whole.connections } }),
     report: (_, outcome, about) => reportRotation(rotation, outcome, about),
   }
 }
