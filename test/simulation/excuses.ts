@@ -60,7 +60,7 @@ const excuses: Excuse[] = [
     why: 'This advice is for a later node. `status` also names the unfinished add, and the refusal puts that first.',
   },
   {
-    scenario: /^replace-(of-two|stopped)$/,
+    scenario: /^(replace-(of-two|stopped)|remove-of-two)$/,
     finding: /^(Safe|Honest): recover.* is refused.*: the data of node\d may be damaged/,
     why: 'Only `recover` finds that the removed member cannot start. It then names each source for `--from`.',
   },
@@ -71,28 +71,16 @@ const excuses: Excuse[] = [
   },
   {
     scenario: /^remove-of-two$/,
-    finding: /^Live: the advice goes round: member remove node2, member remove node2 --abort$/,
-    trace: /^member remove node2 @[1-3]; \w+ node2;/,
-    why: 'A known bug: if node2 fails before etcd has removed it, the command and its `--abort` both need the lost quorum.',
-  },
-  {
-    scenario: /^remove-of-two$/,
     finding:
-      /^(Live: the advice goes round: member remove node2, recover( --gone node1)?|Honest: recover is refused: this member is not gone: .*|Honest: recover --gone node1 is refused: no host of the inventory answers)$/,
-    trace: /^member remove node2 @\d+; (wipe|kill) node1;/,
-    why: 'A known bug: node1 is lost, and `recover` cannot use the data of node2, which has left the inventory already.',
-  },
-  {
-    scenario: /^remove-of-two$/,
-    finding: /^(Honest: recover is refused: no host has data or a backup of this cluster|Live: no advice is left)$/,
-    trace: /^member remove node2( @\d+; wipe node1; recover|; kill node1)$/,
+      /^(Honest: recover is refused: no host has data or a backup of this cluster|Live: (no advice is left|the advice goes round: member remove node2, member remove node2 --abort))$/,
+    trace: /^member remove node2( @([6-9]|\d\d))?; (wipe|kill) node1\b/,
     why: 'The only voter is lost after the removal. Only the snapshot is left, which the removal and `recover` name.',
   },
   {
     scenario: /^add-in-rotation$/,
-    finding: /^Honest: rotate-certs --ca --continue is refused: node3 is in the inventory, but not a member/,
+    finding: /^Honest: rotate-certs --ca --continue is refused: node\d is needed for quorum/,
     trace: /; member add node3 --abort;/,
-    why: 'A cancelled add leaves its node in the inventory. `status` and the refusal both name `member add` for it.',
+    why: 'The user has cancelled the add of the third member. Two restart only with `--allow-downtime`, which is named.',
   },
   {
     scenario: /^replace-in-downgrade$/,

@@ -2,8 +2,9 @@ import { suggest } from '#base/suggest.ts'
 import type { EtcdStage } from '#desired/state.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { memberList, memberOfNode } from '#observe/members.ts'
+import { hasQuorum, memberList, memberOfNode } from '#observe/members.ts'
 import type { ObservedState } from '#observe/state.ts'
+import { stallOf } from '#preflight/members/stalled-removal.ts'
 import { nodeOf } from '#preflight/typed-operation.ts'
 import { movesRecorded, ownerDiffers, placeDiffers } from '#session/operation/recorded-places.ts'
 import {
@@ -38,7 +39,10 @@ function additionOf(cluster: Cluster, operation: OperationRecord, observed: Obse
   const { node: name = '' } = memberOperationArgs(operation)
   const isAdded = memberOfNode(cluster, name, observed) !== undefined || members.some((member) => member.name === name)
   if (!isAdded) return nothingChanged
-  const next = [finishLine(operation), `or remove it again: ${suggest`member remove ${name}`}`]
+  const next = withQuorum(cluster, observed, [
+    finishLine(operation),
+    `or remove it again: ${suggest`member remove ${name}`}`,
+  ])
   return { kind: 'changed', why: `etcd has added ${name} to its member list`, next }
 }
 
@@ -66,6 +70,10 @@ export const recordedRemoval = {
 function removalOf(cluster: Cluster, operation: OperationRecord, observed: ObservedState): Progress {
   const members = memberList(observed)
   const removed = leaverRecorded(operation)
+  const stall = stallOf(cluster, operation, observed)
+  if (stall?.needs === 'vote') return nothingChanged
+  if (stall?.needs === 'data') return { kind: 'nothing', doubt: `etcd may have removed ${stall.name} already` }
+  if (stall !== undefined) return { kind: 'unknown', why: stall.error.message, next: stall.error.next }
   if (members === undefined || removed === undefined) return withoutMemberList(operation)
   const { id, name } = removed
   if (members.some((member) => member.id === id)) return nothingChanged
@@ -111,11 +119,19 @@ export async function replacementStages(record: OperationRecord): Promise<readon
   return memberReplace({ id: memberOperationArgs(record).id ?? '' }).stages
 }
 
-function replacementOf(_: Cluster, operation: OperationRecord, observed: ObservedState): Progress {
+function replacementOf(cluster: Cluster, operation: OperationRecord, observed: ObservedState): Progress {
   const members = memberList(observed)
   if (members === undefined) return withoutMemberList(operation)
   const { id, node = '' } = memberOperationArgs(operation)
   if (members.some((member) => member.id === id)) return nothingChanged
-  const next = [finishLine(operation), `or continue without it: ${suggest`member remove ${node}`}`]
+  const next = withQuorum(cluster, observed, [
+    finishLine(operation),
+    `or continue without it: ${suggest`member remove ${node}`}`,
+  ])
   return { kind: 'changed', why: `the old member of ${node} has left the cluster`, next }
+}
+
+/** Before 3.5, etcd lists its members without a quorum too, but it changes none. */
+function withQuorum(cluster: Cluster, observed: ObservedState, next: string[]): string[] {
+  return hasQuorum(cluster, observed) ? next : [`restore the quorum first: ${suggest`status`} shows how`, ...next]
 }

@@ -74,6 +74,7 @@ function leave(id: string): EtcdStep {
             ],
           },
           timeoutMs: 180_000,
+          needsFreshReading: true,
           predict: (before: ObservedState) =>
             withMembers(before, (members) => members.filter((each) => each.id !== id)),
         },
@@ -120,6 +121,6 @@ function onlyRemovedHost({ cluster, leaves }: DesiredState, observed: ObservedSt
   if (leaves === undefined) return { hosts: new Map() }
   const on = reached(observed, leaves.name)
   if (on === undefined || !isRemoved(leaves.id, observed)) return { hosts: new Map() }
-  const isReused = removedHostProblems(cluster, leaves.name, on, observed, leaves.id).length > 0
-  return { hosts: new Map(isReused ? [] : [[leaves.name, on]]) }
+  const mustStay = removedHostProblems(cluster, leaves.name, on, observed, leaves.id).length > 0
+  return { hosts: new Map(mustStay ? [] : [[leaves.name, on]]) }
 }

@@ -7,12 +7,15 @@ import type { OperationRecord } from '#engine/operation.ts'
 import { refuse } from '#engine/refuse.ts'
 import { duringAdoption } from '#features/adoption/api.ts'
 import type { Node } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { withoutNode } from '#inventory/without-node.ts'
 import { observeAfterElection } from '#observe/after-election.ts'
 import { hasLostData, stateOfMember } from '#observe/member-state.ts'
 import { isHealthy, isRemoved, memberList } from '#observe/members.ts'
+import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import type { Left } from '#pki/state.ts'
+import { stalledRemoval } from '#preflight/members/stalled-removal.ts'
 import { checkUnfinished, recordNames } from '#preflight/unfinished.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
 import { notConfirmed } from '#session/confirm.ts'
@@ -42,7 +45,8 @@ import {
   removePendingCleanup,
   reportCleanup,
 } from './pending-cleanup.ts'
-import { removing } from './removal-checks.ts'
+import { checkRenamableData } from './read-only-data.ts'
+import { leavingProblems, removing } from './removal-checks.ts'
 import { goneNamed, goneTarget, removeGone } from './remove-gone.ts'
 import { isAbout, leaverNamed, leaverRecorded } from './removed-member.ts'
 import { sharesNameOrHost, leavingNodes, replacedArgument, replacedRecord, withNodes } from './suspended.ts'
@@ -66,8 +70,12 @@ export function memberRemove(word: string, options: OperationOptions): Promise<E
     const session = await duringAdoption(whole)
     const { cluster } = session
     const { cleanup, target: known } = await recordedTarget(session, word)
-    const leaving = leavingNodes(cluster, await session.state.record.read()).filter(({ name }) => name !== known?.name)
-    return runOperation(session, options, {
+    const unlisted = leavingNodes(cluster, await session.state.record.read())
+    const leaving = unlisted.filter(({ name }) => name !== known?.name)
+    const all = withNodes(session, [...leaving, ...(known?.node ? [known.node] : [])])
+    // Without a member list, only its own host shows whether the member is still needed.
+    const cancelling = withNodes(session, unlisted)
+    return runOperation(options.abort === true ? cancelling : session, options, {
       name: operationName,
       target: (record, observed) => {
         const own = record.name === operationName ? leaverRecorded(record) : undefined
@@ -76,7 +84,7 @@ export function memberRemove(word: string, options: OperationOptions): Promise<E
       },
       confirmClaim: (claim, observed) => confirmRemoval(session, word, claim, { observed, cleanup, options }),
       cancellation: { replaced: replacedRecord, undo: (record) => undo(session, record) },
-      observe: () => observeAfterElection(withNodes(session, [...leaving, ...(known?.node ? [known.node] : [])])),
+      observe: () => observeAfterElection(all),
       decide: async (found) => {
         const target = found.own ? leaverRecorded(found.own) : leaverNamed(cluster, word, found.observed, cleanup)
         if (target !== undefined) return planOf(session, options, target, { ...found, leaving })
@@ -153,6 +161,8 @@ async function planOf(
   return {
     record,
     check: async () => {
+      const stalled = stalledRemoval(whole.cluster, own, observed)
+      if (stalled !== undefined) return [{ error: stalled.error }]
       // The check would assume that the old member of a suspended replacement has lost its data already.
       const { joins = '', ...withoutJoin } = running
       if (own === undefined || (wasClaimed === true && !isRemoved(target.id, observed)))
@@ -162,11 +172,16 @@ async function planOf(
           recorded: record,
           on,
         })
+      // A resumed run may still have to edit the inventory, which must not lose a member that the quorum needs.
+      else if (whole.cluster.nodes.some(({ name }) => name === target.name))
+        return leavingProblems(session.cluster, target, await withPeerPorts(session, observed)).filter(
+          ({ warning }) => warning !== true,
+        )
       return []
     },
     // While another operation is suspended, it decides the members' certificates, so `leadsTo` is not set.
     needs: { pki: true, leadsTo: suspended === undefined ? withoutNode(session.cluster, target.name) : undefined },
-    ask: () => confirmLeaving(session, target.name, { observed, own }),
+    ask: () => confirmLeaving(session, target, { observed, own }),
     snapshot: isRemoved(target.id, observed) ? undefined : { of: session, needs: 'quorum', leaving: target.name },
     editInventory: async (keep) => {
       const edited = await editInventory(whole, target, { observed, own, wasClaimed }, keep)
@@ -182,7 +197,10 @@ async function planOf(
         intent: { ...intent, notOn: target.name, elsewhere: whole.connections },
       }),
     report: async ({ cluster, emit }, { observed: now }) => {
-      if (reached(now, target.name) !== undefined) await removePendingCleanup(session, target.name)
+      const left = reached(now, target.name)
+      const there = clusterOn(cluster, target.node ?? target.name)
+      if (left !== undefined && checkRenamableData(there, target.name, left).length === 0)
+        await removePendingCleanup(session, target.name)
       reportCleanup({ cluster, emit }, target, now, finish)
       for (const host of cluster.nodes.map(({ name }) => name).filter((name) => hasLostData(cluster, name, now)))
         emit({

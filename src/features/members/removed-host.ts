@@ -5,9 +5,22 @@ import { endpointsOn } from '#observe/configured-endpoints.ts'
 import { memberList, memberNameOn } from '#observe/members.ts'
 import type { ReachedHost, ObservedState } from '#observe/state.ts'
 import { checkHostIsOurs } from '#preflight/data/foreign.ts'
+import { checkRenamableData } from './read-only-data.ts'
+
+/** Returns the reasons to leave the host of a removed member as it is. */
+export function removedHostProblems(
+  cluster: Cluster,
+  name: NodeName,
+  on: ReachedHost,
+  observed: ObservedState,
+  own: string,
+): Problem[] {
+  const reused = checkReuse(cluster, name, on, observed, own)
+  return reused.length > 0 ? reused : checkRenamableData(cluster, name, on)
+}
 
 /** Refuses to clean up a host that now has another purpose, such as another member of this cluster. */
-export function removedHostProblems(
+function checkReuse(
   cluster: Cluster,
   name: NodeName,
   on: ReachedHost,

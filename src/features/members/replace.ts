@@ -12,13 +12,13 @@ import {
 } from '#features/addresses/api.ts'
 import { duringAdoption, type ConfirmFound } from '#features/adoption/api.ts'
 import { nodeNamed } from '#inventory/find-node.ts'
-import type { Node } from '#inventory/model.ts'
+import type { Cluster, Node } from '#inventory/model.ts'
 import { endpoints, placeAfter, type Move } from '#inventory/move.ts'
 import { canonicalAddress } from '#inventory/network/address.ts'
 import { observeAfterElection } from '#observe/after-election.ts'
 import { compareHashes } from '#observe/integrity/compare-hashes.ts'
 import { readHashes } from '#observe/integrity/read-hashes.ts'
-import { isHealthy, isRemoved, memberList } from '#observe/members.ts'
+import { isHealthy, isRemoved, memberList, nameOf } from '#observe/members.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { hostsOf } from '#observe/new-nodes.ts'
 import { sidesOf, sidesText } from '#observe/sides.ts'
@@ -53,7 +53,15 @@ import { addPendingCleanup, forgetReusedHost, removePendingCleanup } from './pen
 import { replacementStages } from './recorded.ts'
 import { memberNamed } from './removed-member.ts'
 import { checkRemaining, replaceAndDisarm } from './repair.ts'
-import { joinOf, leavingNodes, replacedArgument, replacedRecord, withNodes, type JoinPlan } from './suspended.ts'
+import {
+  joinOf,
+  leavingNodes,
+  replacedArgument,
+  replacedRecord,
+  withCheck,
+  withNodes,
+  type JoinPlan,
+} from './suspended.ts'
 
 export interface ReplaceOptions extends OperationOptions {
   with?: string
@@ -142,7 +150,9 @@ async function planOf(
   return {
     record,
     check: async () => {
-      if (own !== undefined) return []
+      if (own !== undefined && isRemoved(id, observed)) return []
+      if (own !== undefined)
+        return checkBeforeRemoval(join.setUpFor(members.cluster), id, await withPeerPorts(members, observed))
       const problems = await problemsOf(session, join, moves, { ...found, name })
       if (problems.length > 0) return problems
       const hashes = await readHashes(members, hostsOf(members.cluster, observed))
@@ -151,7 +161,11 @@ async function planOf(
     },
     needs: { pki: oldHost !== undefined, leadsTo: join.setUpFor(withNewAddresses(members.cluster, moves)) },
     ask: async () => {
-      await confirmLeaving(session, name, found)
+      await confirmLeaving(
+        { ...session, cluster: withNewAddresses(session.cluster, moves) },
+        { name, id, oldHost },
+        found,
+      )
       if (differs) session.emit({ type: 'note', message: `the data of ${name} differs from that of the majority` })
       else await confirmIfServing({ ...session, cluster: join.setUpFor(session.cluster) }, name, moves, found)
     },
@@ -165,7 +179,10 @@ async function planOf(
     run: async (edited, about) => {
       const now = join.among(withNodes(edited, leaving))
       const stages = join.stages(await replacementStages(record))
-      return replaceAndDisarm(now, options, stages, { observed, about: { ...about, ...join.change } })
+      const change = withCheck(join.change, ({ cluster }, fresh) =>
+        checkBeforeRemoval(join.setUpFor(cluster), id, fresh),
+      )
+      return replaceAndDisarm(now, options, stages, { observed, about: { ...about, ...change } })
     },
     report: async (edited, outcome) => {
       reportOldData(edited, name, observed, outcome.observed)
@@ -174,6 +191,12 @@ async function planOf(
       reportEndpoints(session.emit, edited.cluster)
     },
   }
+}
+
+/** The others may have failed during the snapshot or a question, or since an interrupted run. */
+function checkBeforeRemoval(cluster: Cluster, id: string, observed: ObservedState): Problem[] {
+  const isListed = memberList(observed)?.some((member) => member.id === id) === true
+  return isListed ? checkQuorumToReplace(cluster, nameOf(cluster, observed, { id }), observed) : []
 }
 
 async function confirmIfServing(

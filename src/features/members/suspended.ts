@@ -20,6 +20,7 @@ import { amongMembers } from '#session/without-new-nodes.ts'
 import { rememberFormed } from '#steps/formed-marker.ts'
 import { addMember, promote } from './add-steps.ts'
 import { memberOperationArgs } from './arguments.ts'
+import { checkWritableData } from './read-only-data.ts'
 import { afterRemoval, removalStepName } from './remove-steps.ts'
 import { leaverRecorded } from './removed-member.ts'
 
@@ -62,13 +63,19 @@ export async function joinOf(
       const during = clusterDuring?.(cluster) ?? cluster
       return clusterAt?.(during, undefined) ?? during
     },
-    change: { ...joining?.change, joins: name, ...(learner && { leaves: learner }) },
+    change: withCheck({ ...joining?.change, joins: name, ...(learner && { leaves: learner }) }, ({ cluster }, now) =>
+      checkWritableData(cluster, name, now),
+    ),
     stages: (usual) => {
       const stages = usual.map(withoutDowngrade).map((stage) => (joining ? forNewMemberOnly(stage, joining) : stage))
       return learner === undefined ? stages : afterRemoval(learner.id, stages, `the learner ${learner.name}`)
     },
     note: joining?.note?.(name),
   }
+}
+
+export function withCheck(change: ClusterChange, check: NonNullable<ClusterChange['check']>): ClusterChange {
+  return { ...change, check: (run, observed) => [...(change.check?.(run, observed) ?? []), ...check(run, observed)] }
 }
 
 /** etcd admits no member while a downgrade is enabled. A suspended downgrade enables it again when it resumes. */

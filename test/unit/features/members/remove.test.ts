@@ -105,6 +105,27 @@ test('removes the member, cleans up its host, and leaves no records', async () =
   expect(told).toContain('node3: its data was renamed to /var/lib/etcd/member.2026-11-21T120000Z')
 })
 
+test('reads the hosts again before the removal, and refuses if another member has failed meanwhile', async () => {
+  const now = Date.now
+  fake.before = () => {
+    fake.hosts.get('node2')!.runs = false
+    vi.spyOn(Date, 'now').mockImplementation(() => now() + 3000)
+  }
+  const { code, told } = await remove('node3')
+  expect(code, told).toBe(3)
+  expect(fake.members).toContain('node3')
+})
+
+test('a resumed removal checks the quorum before it edits the inventory', async () => {
+  const args = { node: 'node3', id: 'a3', host: (await loadInventory(file, { connects: false })).nodes[2] }
+  const finish = 'etcd-deploy member remove node3'
+  await writeOperation(recordFile(), beginOperation({ name: 'member remove', args, finish }))
+  fake.hosts.get('node2')!.runs = false
+  const { code, told } = await remove('node3')
+  expect(code, told).toBe(3)
+  expect(readFileSync(file, 'utf8')).toBe(three)
+})
+
 test('succeeds for a removed member, but not for a name that never was a member', async () => {
   fake.members = ['node1', 'node2']
   await writeInventory(two)

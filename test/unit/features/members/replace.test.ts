@@ -10,6 +10,7 @@ import { memberReplace } from '#features/members/replace.ts'
 import * as connect from '#host/connect.ts'
 import { loadInventory } from '#inventory/load.ts'
 import { wished } from '#inventory/move.ts'
+import { createPki } from '#pki/open.ts'
 import { beginOperation } from '#session/operation/record.ts'
 import { writeOperation } from '#state/record-file.ts'
 import { FakeCluster } from '../../cli/fake-cluster.ts'
@@ -69,6 +70,21 @@ test('refuses an unreachable new host before it writes anything', async () => {
   expect(stdout).toContain('10.0.0.9')
   expectNothingWritten()
   expect(existsSync(recordFile())).toBe(false)
+})
+
+test('reads the hosts again before the removal, and refuses if another member has failed meanwhile', async () => {
+  const settings = { key: 'ecdsa-p256', subject: {}, caYears: 1, leafDays: 9 } as const
+  const pki = await createPki(join(folder, 'pki'), 'prod', settings, new Date())
+  await pki.records.rememberFormed({ clusterId: 'cc', token: 't', formedAt: new Date() })
+  const now = Date.now
+  fake.before = () => {
+    fake.hosts.get('node2')!.runs = false
+    vi.spyOn(Date, 'now').mockImplementation(() => now() + 3000)
+  }
+  expect(await replace('node3'), stdout).toBe(3)
+  expect(stdout).toContain('node3 cannot be replaced now')
+  expect(fake.done).toContain('node1: write operation.json')
+  expect(fake.members).toContain('node3')
 })
 
 test('says that an SSH address of its own may still lead to the old host', async () => {
