@@ -30,6 +30,7 @@ import {
   isOfPresentCluster,
   returnedNodes,
 } from '#preflight/members/ended.ts'
+import { stalledRemoval, votersDuring } from '#preflight/members/stalled-removal.ts'
 import { unstartedProblems } from '#preflight/members/unstarted.ts'
 import { memberRemarks } from '#preflight/remarks.ts'
 import { isRestore, operationNodes } from '#preflight/typed-operation.ts'
@@ -82,6 +83,7 @@ export async function readStatus(
   }
   const context = { ...session, cluster }
   const { unfinished, observed, provider, progress } = await duringOperation(context, first, { operation, pki })
+  const stalled = stalledRemoval(cluster, unfinished, observed)
   const [asked, journals, rejected, ofHosts, endedStates, drift, live, known, names] = await Promise.all([
     ask(context, observed, ended),
     readJournals(context, observed),
@@ -92,6 +94,8 @@ export async function readStatus(
       ? undefined
       : observeEnded({ cluster, signal, reveal }, ended, (settings) => isOfPresentCluster(pki, settings)),
     notConverted(observed) ??
+      // Other refusals would advise repairs that do not know the leaving member.
+      (stalled && { kind: 'seen' as const, changes: [], refused: [stalled.error] }) ??
       observeDrift(
         { provider, stages: playbook.stages, hasPki: pki !== undefined, target: progress?.target },
         observed,
@@ -102,7 +106,9 @@ export async function readStatus(
   ])
   // These operations change the members before their record in `pki/`.
   const changesMembers = operationNodes(unfinished).length > 0 || isRestore(unfinished)
-  const voters = changesMembers ? undefined : recordedVoters(cluster, pki?.records.formed?.members, observed, known)
+  const voters = changesMembers
+    ? votersDuring(cluster, stalled)
+    : recordedVoters(cluster, pki?.records.formed?.members, observed, known)
   const mayRecover = checkAdmitted({ command: 'recover' }, unfinished, { cluster, observed }).length === 0
   const warnings = [
     ...provider.check(observed),

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 
-import { refusedError, usageError, type DeployError } from '#base/errors.ts'
+import { refusedError, usageError, warningOf, type DeployError } from '#base/errors.ts'
 import { suggest, words, type Suggestion } from '#base/suggest.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
@@ -13,6 +13,7 @@ import type { ObservedState } from '#observe/state.ts'
 import { checkDeletedData } from '#preflight/data/deleted.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
 import { checkOneCluster, lostWritesAdvice } from '#preflight/members/sides.ts'
+import { stalledRemoval } from '#preflight/members/stalled-removal.ts'
 import { abortLine } from '#preflight/unfinished.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import { forgetStopped, reportGone } from '#session/forget-ended.ts'
@@ -111,6 +112,9 @@ async function check(now: Recovery): Promise<Problem[]> {
       () => checkGone(whole, now.found.observed, now, now.named),
     ])
   const problems = await checkBeginning(now)
+  const stalled = stalledRemoval(whole.cluster, now.found.unfinished, now.found.observed)
+  if (stalled !== undefined && problems.some(({ warning }) => warning !== true))
+    session.emit({ type: 'warning', ...warningOf(stalled.error) })
   if (now.earlier !== undefined && problems.some(({ warning }) => warning !== true))
     session.emit({
       type: 'warning',
