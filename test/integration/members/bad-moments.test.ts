@@ -38,7 +38,7 @@ async function expectStatus(text: RegExp): Promise<void> {
 }
 
 async function leads(host: NodeName): Promise<boolean> {
-  const status = await hostOutput(host, 'etcdctl endpoint status -w json')
+  const status = await hostOutput(host, '/opt/etcd/bin/etcdctl endpoint status -w json')
   return /"member_id":(\d+)/.exec(status)?.[1] === /"leader":(\d+)/.exec(status)?.[1]
 }
 
@@ -112,7 +112,7 @@ const removeSecond = ['member remove', 'node2', '--yes', '--no-snapshot']
 test('the removal of one of two members can be cancelled after that member has stopped', long, async () => {
   await runUntil(removeSecond, '"record-written"')
   await hostOutput('node2', 'systemctl stop etcd')
-  await expectStatus(/"voters":2[^]*the others wait for it/)
+  await expectStatus(/^(?=[^]*"voters": ?2)[^]*the others wait for it/)
   const refused = await expectEnd(site.run(removeSecond), 3, /removal-stalled/)
   await expectDone(site.run([...advised(refused, /--abort/), '--yes']))
   await expectStatus(/start it with: etcd-deploy start/)
