@@ -17,6 +17,7 @@ import {
   memberOfNode,
   withMembers,
 } from '#observe/members.ts'
+import { bestLinkedFirst } from '#observe/network/failed-links.ts'
 import { reached, reachedHosts, withHost, type ObservedState } from '#observe/state.ts'
 import { hostChange } from '#steps/host-change.ts'
 import { startMember } from '#steps/scripts/start-and-restart.ts'
@@ -182,7 +183,7 @@ function healthyNode(desired: DesiredState, observed: ObservedState): Node | und
   const names = reachedHosts(observed)
     .filter(([name, on]) => name !== desired.joins && isHealthy(on))
     .map(([name]) => name)
-  return desired.cluster.nodes.find(({ name }) => names.includes(name))
+  return bestLinkedFirst(desired.cluster, observed).find(({ name }) => names.includes(name))
 }
 
 function withEntry(observed: ObservedState, entry: MemberEntry): ObservedState {

@@ -4,6 +4,7 @@ import { nextWave } from '#engine/plan.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
 import { isRemoved, isHealthy, memberList, nameOf, successorsOf, withMembers } from '#observe/members.ts'
+import { bestLinkedFirst } from '#observe/network/failed-links.ts'
 import { reachedHosts, reached, type ObservedState } from '#observe/state.ts'
 import { stagesWith } from './add-steps.ts'
 import { removedHostProblems } from './removed-host.ts'
@@ -53,7 +54,7 @@ function leave(id: string): EtcdStep {
       const { cluster } = desired
       const member = memberList(observed)?.find((each) => each.id === id)
       const others = reachedHosts(observed).filter(([, on]) => isHealthy(on) && on.etcd?.status?.memberId !== id)
-      const healthy = cluster.nodes.find(({ name }) => others.some(([other]) => other === name))
+      const healthy = bestLinkedFirst(cluster, observed).find(({ name }) => others.some(([other]) => other === name))
       if (member === undefined || healthy === undefined) return []
       const leads = others.some(([, on]) => on.etcd?.status?.leader === id)
       const transferee = leads ? (successorsOf(observed, id) ?? '') : ''
