@@ -58,6 +58,13 @@ function replaceIt({ name, canBeReplaced, isNew }: FailedMember): string {
   return canBeReplaced ? replace : `keep its data, as the others have no quorum. ${recover}`
 }
 
+/** The ports of a new member were checked just before its start, but only with small packets. */
+function restoreLinks({ isNew }: FailedMember): string {
+  const mtu = `the network may drop large packets: compare the MTU of the hosts and of the way between them; ${suggest`diagnose`} looks for other causes`
+  if (isNew === true) return mtu
+  return `check that the peer port is open between all members, in both directions, and that the other members have started. If so, ${mtu}`
+}
+
 const table: Entry[] = [
   {
     pattern: new RegExp(missingDataMessage),
@@ -243,6 +250,6 @@ const table: Entry[] = [
       /connection refused|i\/o timeout|no route to host|waiting for .* peers|dial tcp|prober detected unhealthy status|connect: /i,
     code: 'peers-unreachable',
     reason: 'it does not reach its peers, or they do not reach it',
-    next: 'check that the peer port is open between all members, in both directions, and that the other members have started',
+    next: restoreLinks,
   },
 ]

@@ -10,7 +10,7 @@ import { clientsOf, leadership } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectEnd } from '../support/restores.ts'
-import { expectDone, problemsOf, stoppedMembers } from '../support/run-events.ts'
+import { expectDone, problemsOf, problemText, stoppedMembers } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { untilAllHealthy } from '../support/until-healthy.ts'
 
@@ -67,6 +67,17 @@ test('a link that rejects connections in one direction is down, and blocks no st
   await expectDone(site.run('start'))
   await open()
   await expect.poll(async () => (await site.run('status')).code, { timeout: 60_000 }).toBe(0)
+})
+
+test('if large packets do not reach a new member, the advice names the MTU', long, async () => {
+  await labReset(['node4'])
+  onTestFinished(() => labReset(['node4']))
+  await withRules('node4', ['INPUT -p tcp ! --dport 22 ! -i lo -m length --length 1401:65535 -j DROP'])
+  const { nodes, ssh } = site.inventory
+  const node4 = { address: labHost('node4').address }
+  site.edit({ nodes: { ...nodes, node4 }, ssh: { ...ssh, timeouts: { start: '20s' } } })
+  const run = await expectEnd(site.run(['member add', 'node4', '--yes']), 1, /compare the MTU.*etcd-deploy diagnose/)
+  expect(problemText(run)).not.toContain('port is open')
 })
 
 test('if names no longer resolve, status warns, and no member is stopped', long, async () => {
