@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { basename } from 'node:path'
 
-import { DeployErrors, exitCode, type ExitCode } from '#base/errors.ts'
+import { DeployErrors, type ExitCode } from '#base/errors.ts'
 import { administratorAtHost } from '#base/own-user.ts'
 import { installFolders, layoutOf } from '#deployed/layout.ts'
 import { commandTraits } from '#engine/command-traits.ts'
@@ -132,11 +132,12 @@ export async function withSession(
     const connecting = { command, options, emit, ask, reveal, signal }
     const opening = { ...about, on: options.on, beforeConnecting, onConnections }
     code = await openCluster(await loadInventory(options.inventory), connecting, opening, run)
-    if (code === exitCode.done && watched.length > 0)
-      code = await (await import('./clients/after.ts')).reportClients(watched)
+    if (watched.length > 0) code = await (await import('./clients/at-end.ts')).reportClientsAfter(code, watched)
   } catch (error) {
     failure = { error: signal.aborted ? signal.reason : await withLines(error) }
     code = exitCodeOf(failure.error)
+    if (watched.length > 0 && progress.changed.size > 0 && !signal.aborted)
+      await (await import('./clients/at-end.ts')).reportClientsAfterFailure(error, watched)
   }
   await recorder?.end(code)
   await output.end(code, failure, connections)

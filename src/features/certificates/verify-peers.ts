@@ -18,7 +18,7 @@ export interface PeerProof {
   /** The number of successful handshakes. Each pair of members is tested in both directions. */
   proved: number
   failed: { from: string; to: string; answered: string }[]
-  /** Pairs without a connection. For example, sshd may forbid forwarding. */
+  /** Pairs without a connection or an answer. For example, sshd may forbid forwarding, or a host may be busy. */
   notSeen: { from: string; to: string; why: string }[]
 }
 
@@ -52,7 +52,9 @@ export async function provePeers(
           }
         } catch (error) {
           signal.throwIfAborted()
-          proof.failed.push({ ...pair, answered: wordsOf(error) })
+          // A member that rejects a certificate says so, or closes the connection.
+          if (within.aborted) proof.notSeen.push({ ...pair, why: lateText })
+          else proof.failed.push({ ...pair, answered: wordsOf(error) })
         }
       }),
     ),
@@ -61,6 +63,7 @@ export async function provePeers(
 }
 
 const handshakesAtOnce = 8
+const lateText = 'no answer within 5 s'
 
 async function dial(host: Host, { peer }: Node, signal: AbortSignal): Promise<Duplex | { why: string }> {
   try {
@@ -109,6 +112,6 @@ const ofTimeOrNames = new Set(['CERT_NOT_YET_VALID', 'CERT_HAS_EXPIRED', 'ERR_TL
 function wordsOf(error: unknown): string {
   if (error instanceof DeployError) return error.message
   const { name, message, code } = error as NodeJS.ErrnoException
-  if (name === 'TimeoutError' || name === 'AbortError') return 'no answer within 5 s'
+  if (name === 'TimeoutError' || name === 'AbortError') return lateText
   return code === undefined || message.includes(code) ? message : `${code}: ${message}`
 }

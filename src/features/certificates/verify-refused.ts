@@ -39,7 +39,7 @@ export async function proveRefused(
         return { host: node.name, refuses: !(await answers(rejected)) }
       } catch (error) {
         signal.throwIfAborted()
-        return { host: node.name, why: (error as Error).message }
+        return { host: node.name, why: within.aborted ? 'no answer within 5 s' : (error as Error).message }
       }
     }),
   )

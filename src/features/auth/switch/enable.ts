@@ -19,6 +19,7 @@ import type { PkiStore } from '#pki/store.ts'
 import { watchClients } from '#session/clients/before.ts'
 import { confirmRestarts, notConfirmed } from '#session/confirm.ts'
 import type { ChangeOptions } from '#session/options.ts'
+import { proveThen } from '#session/prove-then.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
 import { hasRestartsLeft, openMembers, restartWithKey } from '../members.ts'
@@ -77,10 +78,17 @@ export function authEnable(options: EnableOptions): Promise<ExitCode> {
     if (hasWork) await applyUsers(session, options, needMemberForAuth(cluster, after), wishes)
     else await noteAuthState(store, { isOn: true })
     await forgetNewCluster(store)
-    await proveLogins(session)
-    if (cluster.tls.mode !== 'off' && peerProblems.length === 0) await provePeerIsolation(session)
-    emit({ type: 'note', message: `authentication is on; to see who may do what: ${suggest`auth list`}` })
-    return !found.isOn && (await warnOfRefusedRequests(session, store)) ? exitCode.differs : exitCode.done
+    const prove = async (): Promise<void> => {
+      await proveLogins(session)
+      if (cluster.tls.mode !== 'off' && peerProblems.length === 0) await provePeerIsolation(session)
+      emit({ type: 'note', message: `authentication is on; to see who may do what: ${suggest`auth list`}` })
+    }
+    const refusesClients = await proveThen(
+      session,
+      prove,
+      async () => !found.isOn && warnOfRefusedRequests(session, store),
+    )
+    return refusesClients ? exitCode.differs : exitCode.done
   })
 }
 

@@ -11,6 +11,7 @@ import { confirmCut } from '#session/clients/before.ts'
 import { needStore, withLocalSession } from '#session/local-session.ts'
 import { besideOperation } from '#session/operation/beside.ts'
 import type { CommonOptions } from '#session/options.ts'
+import { proveThen } from '#session/prove-then.ts'
 import { withSession, type Session } from '#session/session.ts'
 import type { ChangeRun } from '#session/stages/cluster-change.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
@@ -95,12 +96,16 @@ async function pushRevocationList(
 ): Promise<ExitCode> {
   const { default: playbook } = await import('../../../../playbooks/revoke.ts')
   const { observed } = await runStages(session, playbook.stages, options, change)
-  if (session.cluster.tls.mode === 'mutual') for (const leaf of revoked) await prove(session, store, leaf)
+  const proveAll = async (): Promise<void> => {
+    if (session.cluster.tls.mode === 'mutual') for (const leaf of revoked) await prove(session, store, leaf)
+  }
   const missing = [...observed.hosts.keys()].filter((name) => reached(observed, name) === undefined)
-  if (missing.length === 0) return exitCode.done
-  throw new DeployError({
-    message: `the revocation list is not on ${missing.join(', ')}, which could not be reached`,
-    next: `to install it there later: ${change.operation === undefined ? suggest`up` : 'run the same command again'}`,
+  return proveThen(session, proveAll, async () => {
+    if (missing.length === 0) return exitCode.done
+    throw new DeployError({
+      message: `the revocation list is not on ${missing.join(', ')}, which could not be reached`,
+      next: `to install it there later: ${change.operation === undefined ? suggest`up` : 'run the same command again'}`,
+    })
   })
 }
 

@@ -6,6 +6,7 @@ import { hostsOf } from '#observe/new-nodes.ts'
 import { openPeerPort } from '#preflight/certificates/peer-port.ts'
 import { confirmRestarts, notConfirmed } from '#session/confirm.ts'
 import type { ChangeOptions } from '#session/options.ts'
+import { proveThen } from '#session/prove-then.ts'
 import { withSession } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
 import { runStages } from '#session/stages/run-stages.ts'
@@ -36,8 +37,8 @@ export function isolatePeers(options: ChangeOptions): Promise<ExitCode> {
     const { admitPeers } = await import('../../../../playbooks/isolate-peers.ts')
     await runStages(session, admitPeers.stages, options, { scope: ownChange })
     const store = await state.openPki()
-    if (store !== undefined) await proveCertificates(session, options, store)
-    await provePeerIsolation(session)
+    const prove = async (): Promise<void> => store && proveCertificates(session, options, store)
+    await proveThen(session, prove, () => provePeerIsolation(session))
     return exitCode.done
   })
 }

@@ -10,6 +10,7 @@ import { keepHandedOut } from '#pki/certificate-at-client.ts'
 import { daysLeft } from '#pki/reissue.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { isUnfinished } from '#session/live-run.ts'
+import { proveThen } from '#session/prove-then.ts'
 import type { Session } from '#session/session.ts'
 import type { ChangeRun } from '#session/stages/cluster-change.ts'
 import { runStages } from '#session/stages/run-stages.ts'
@@ -57,18 +58,17 @@ export async function renewWith(
     await warnOfCopies(session, before, byHand)
   }
   const store = await session.state.openPkiToSign()
-  // A cron job that changed nothing has nothing to verify.
-  if (store !== undefined && (!isNightlyRun(options) || session.changed.size > 0)) {
-    await proveCertificates(session, options, store, change)
+  const prove = async (): Promise<void> => {
+    // A cron job that changed nothing has nothing to verify.
+    if (store === undefined || (isNightlyRun(options) && session.changed.size === 0)) return
     warnOfCa(session, options, store)
+    await proveCertificates(session, options, store, change)
   }
-  if (store !== undefined && change.operation !== undefined) await renewHandedOut(session, store, observed)
-  await finish(
-    session,
-    options,
-    observed,
-    change.operation === undefined && options.lastThird !== true ? undefined : nightlyLine(options),
-  )
+  await proveThen(session, prove, async () => {
+    if (store !== undefined && change.operation !== undefined) await renewHandedOut(session, store, observed)
+    const again = change.operation === undefined && options.lastThird !== true ? undefined : nightlyLine(options)
+    await finish(session, options, observed, again)
+  })
 }
 
 /** Delivers the clients' certificates. Fails if hosts were unreachable, as those still have their old certificates. */

@@ -14,6 +14,7 @@ import { beginPause, type ClientPause } from '#session/clients/pause.ts'
 import { confirmRestarts } from '#session/confirm.ts'
 import { unreachable } from '#session/connect.ts'
 import type { RunAbout } from '#session/operation/run.ts'
+import { proveThen } from '#session/prove-then.ts'
 import type { Session } from '#session/session.ts'
 import { runStages } from '#session/stages/run-stages.ts'
 import { clientBundlePath, exportForClients, renewHandedOut } from '../export-at-pause.ts'
@@ -98,25 +99,26 @@ export async function reportRotation(
   const { session, options, aborting, expiry, deliveries } = rotation
   const { emit } = session
   const store = await storeOf(session)
-  await proveCertificates(session, options, store, { operation: rotationName }).catch((error: unknown) => {
+  const prove = (): Promise<void> => proveCertificates(session, options, store, { operation: rotationName })
+  if (pausedAt === undefined)
+    return proveThen(session, prove, async () => {
+      const caFile = await renewHandedOut(session, store, observed)
+      if (caFile !== undefined)
+        emit({ type: 'note', message: `clients without deliver trust both CAs until you give them ${caFile} again` })
+      emit({ type: 'note', message: doneText(store) })
+      await deliver(session, options, 'all')
+    })
+  // The pause has delivered already. After a failure it is not announced, so that `--continue` cannot pass it.
+  await prove().catch((error: unknown) => {
     const { operation: unfinished } = intent
-    if (pausedAt !== undefined)
-      emit({
-        type: 'warning',
-        code: 'operation-unfinished',
-        message: `${unfinished.name} is unfinished`,
-        next: waysOut(unfinished, unreachable(session.connections), { canAbort: canGoBack(store, unfinished) }),
-      })
+    emit({
+      type: 'warning',
+      code: 'operation-unfinished',
+      message: `${unfinished.name} is unfinished`,
+      next: waysOut(unfinished, unreachable(session.connections), { canAbort: canGoBack(store, unfinished) }),
+    })
     throw error
   })
-  if (pausedAt === undefined) {
-    const caFile = await renewHandedOut(session, store, observed)
-    if (caFile !== undefined)
-      emit({ type: 'note', message: `clients without deliver trust both CAs until you give them ${caFile} again` })
-    emit({ type: 'note', message: doneText(store) })
-    await deliver(session, options, 'all')
-    return
-  }
   const next = finishLine(aborting)
   const abort = suggest`rotate-certs --ca --abort`
   const back =

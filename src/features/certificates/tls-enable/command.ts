@@ -18,8 +18,10 @@ import { argumentsReader } from '#session/operation/arguments.ts'
 import { confirmedIf, type Verdict } from '#session/operation/claims.ts'
 import { beginOperation } from '#session/operation/record.ts'
 import { runOperation, type BeforeRun, type OperationOptions, type Plan } from '#session/operation/run.ts'
+import { proveThen } from '#session/prove-then.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
+import { warnOfUnfinished } from '#session/stages/run-stages.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
 import { announcedPause } from '../announced-pause.ts'
 import { exportForClients } from '../export-at-pause.ts'
@@ -106,10 +108,17 @@ async function decide(
       (await deliveries.mayPass(edited)) && mayCutClients(edited, closingHttp(record), options),
     report: async (edited, { pausedAt }, { intent }) => {
       const store = await session.state.openPkiToSign()
-      if (store !== undefined) await proveCertificates(edited, options, store, { operation: operationName })
-      if (pausedAt === undefined) emit({ type: 'note', message: 'members now accept only TLS connections' })
-      else await beginPause(edited, pause)
-      if (!deliveries.isHeld) await deliver(edited, options, pausedAt === undefined ? 'all' : 'nothing')
+      const prove = async (): Promise<void> => {
+        if (store !== undefined) await proveCertificates(edited, options, store, { operation: operationName })
+      }
+      await proveThen(edited, prove, async () => {
+        if (pausedAt === undefined) emit({ type: 'note', message: 'members now accept only TLS connections' })
+        else await beginPause(edited, pause)
+        if (!deliveries.isHeld) await deliver(edited, options, pausedAt === undefined ? 'all' : 'nothing')
+      }).catch(async (error: unknown) => {
+        if (pausedAt !== undefined && !session.signal.aborted) await warnOfUnfinished(edited)
+        throw error
+      })
       if (pausedAt !== undefined && store !== undefined)
         await exportForClients(edited, store, pausedAt, {
           intent,

@@ -1,8 +1,9 @@
 import { once } from 'node:events'
 import { createServer } from 'node:https'
 import { connect, type AddressInfo } from 'node:net'
+import { Duplex } from 'node:stream'
 
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 
 import { provePeers } from '#features/certificates/verify-peers.ts'
 import type { Connection, Host } from '#host/host.ts'
@@ -54,3 +55,17 @@ test.each<[string, { address?: string; name?: string; validFromDays?: number }, 
     for (const { answered } of failed) expect(answered).toContain(expected)
   },
 )
+
+test('a handshake without an answer is not checked, and has not failed', async () => {
+  const store = await madePki(site())
+  await store.issue(['node1', 'node2'].map((name) => ({ ...leafRequest({ kind: 'peer' }), name })))
+  const late = new AbortController()
+  vi.spyOn(AbortSignal, 'timeout').mockReturnValue(late.signal)
+  onTestFinished(() => void vi.restoreAllMocks())
+  const silent = () => new Duplex({ read() {}, write: () => late.abort() })
+  const connection = { kind: 'connected', host: { dial: async () => silent() } as unknown as Host } as Connection
+  const connections = new Map(['node1', 'node2'].map((name) => [name, connection]))
+  const context = { cluster: cluster({ tls: { mode: 'mutual' } }), connections, signal: new AbortController().signal }
+  const unanswered = { why: 'no answer within 5 s' }
+  expect(await provePeers(context, store)).toMatchObject({ failed: [], notSeen: [unanswered, unanswered] })
+})

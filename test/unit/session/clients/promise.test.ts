@@ -4,6 +4,7 @@ import { refusedError } from '#base/errors.ts'
 import type { RunEvent } from '#engine/events.ts'
 import type { Host } from '#host/host.ts'
 import { reportClients } from '#session/clients/after.ts'
+import { reportClientsAfterFailure } from '#session/clients/at-end.ts'
 import { confirmCut, mayCutClients } from '#session/clients/before.ts'
 import type { Cut } from '#session/clients/cut.ts'
 import { skipSleeps } from '../../../clock.ts'
@@ -98,4 +99,13 @@ test('a job that the step could not hit may end', async () => {
   await confirmCut(session, { ...cut, hits: () => false })
   host.answer = () => hostAnswer([])
   expect([await reportClients(session.watched), warnings, host.written]).toEqual([0, [], []])
+})
+
+test('a command that fails after its step still names and notes the client that it has cut off', async () => {
+  const { session, host, warnings } = setUp()
+  await confirmCut(session, cut)
+  host.answer = rejected
+  await reportClientsAfterFailure(new Error('the last check'), session.watched)
+  expect(warnings.at(-1)).toBe(`client-rejected ${app}`)
+  expect(host.written).toEqual([expect.stringContaining(app)])
 })
