@@ -54,7 +54,7 @@ export interface ReachedHost {
   /** Another unit file that uses our settings. Read only while our service has no process. */
   formerUnit?: string | undefined
   /** The file systems of the data and WAL directories, by directory. */
-  space: ReadonlyMap<string, { freeKiB: number; fileSystem: string }>
+  space: ReadonlyMap<string, { freeKiB: number; fileSystem: string; freeInodes?: number }>
   mounts: string[]
   /** Mount points of file systems on which nothing can be written, or no program can run. */
   restricted?: ReadonlyMap<string, 'ro' | 'noexec'>
@@ -193,7 +193,7 @@ export interface ObservedProcess {
   /** Seconds since its start. */
   upS: number
   environment: Readonly<Record<string, string>>
-  /** The process still has its database open, but the file was deleted: the data ends with the process. */
+  /** The process still has its database or its log open, but the file was deleted: the data ends with the process. */
   dataIsDeleted?: true
 }
 

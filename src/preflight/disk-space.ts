@@ -12,7 +12,7 @@ export function spaceProblems(
   on: ReachedHost,
   observed: { hasQuorum: boolean },
 ): Problem[] {
-  return [...on.space].flatMap(([path, { freeKiB, fileSystem }]) => {
+  return [...on.space].flatMap(([path, { freeKiB, fileSystem, freeInodes = Infinity }]) => {
     if (path === cluster.paths.bin) return areInstalled(cluster, on) ? [] : binarySpace(name, path, freeKiB)
     const problems: Problem[] = []
     if (freeKiB < neededMiB(on) * 1024) {
@@ -29,6 +29,16 @@ export function spaceProblems(
       }
       problems.push(on.process === undefined ? errorOn(name, facts) : warningOn(name, facts))
     }
+    // A full disk of XFS or ZFS also has no free inodes, and needs no second message.
+    if (problems.length === 0 && freeInodes < neededInodes)
+      problems.push(
+        warningOn(name, {
+          code: 'disk-full',
+          message: `${freeInodes} inodes are free for ${path}: etcd stops as soon as it cannot create a file`,
+          tried: `df -i ${path}`,
+          next: `delete files on that file system; to see its inodes: ${suggest`exec --sudo --on ${name} -- df -i ${path}`}`,
+        }),
+      )
     if (networkFileSystems.has(fileSystem)) {
       problems.push(
         warningOn(name, {
@@ -63,6 +73,9 @@ function binarySpace(host: NodeName, path: string, freeKiB: number): Problem[] {
 }
 
 export const binariesMiB = 80
+
+/** A member has about 20 files, and a repair keeps the previous ones. */
+const neededInodes = 100
 
 /** `member replace` and `down` keep the previous data. While the cluster has quorum, it is not needed. */
 function copiesToDelete(host: string, path: string, { dataEntries }: ReachedHost): string[] {

@@ -40,8 +40,8 @@ export function readRestricted(lines: string[]): NonNullable<ReachedHost['restri
 export function readSpace(lines: string[]): ReachedHost['space'] {
   return new Map(
     lines.map((line) => {
-      const [path = '', free, fileSystem = ''] = line.split(' ')
-      return [path, { freeKiB: Number(free), fileSystem }]
+      const [path = '', free, fileSystem = '', inodes = ''] = line.split(' ')
+      return [path, { freeKiB: Number(free), fileSystem, ...(/^\d+$/.test(inodes) && { freeInodes: Number(inodes) }) }]
     }),
   )
 }

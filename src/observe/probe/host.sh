@@ -66,6 +66,9 @@ if [ "$pid" -gt 0 ] && [ -r "/proc/$pid/environ" ]; then
   if grep -q '/snap/db (deleted)$' "/proc/$pid/maps" 2>/dev/null; then
     grep -q '/snap/db$' "/proc/$pid/maps" || echo deleted=yes
   fi
+  # It also keeps each file of its log open while it needs it, and an old one for an instant while it deletes that itself.
+  has_deleted_log() { case $(readlink "/proc/$pid/fd/"* 2>/dev/null) in *'.wal (deleted)'*) ;; *) false ;; esac; }
+  if has_deleted_log && sleep 0.2 && has_deleted_log; then echo deleted=yes; fi
   { read -r stat <"/proc/$pid/stat"; } 2>/dev/null || stat=''
   # shellcheck disable=SC2086 # Numbers and a letter
   set -- ${stat##*) }
@@ -155,11 +158,14 @@ section space
 for path in "$data" $wal $bin; do
   at=$path; while [ ! -e "$at" ]; do at=${at%/*}; [ "$at" ] || at=/; done
   # shellcheck disable=SC2046
-  set -- $(stat -f -c '%a %S %T' "$at" 2>/dev/null)
-  if [ $# -lt 3 ]; then echo "$path 0"; continue; fi
-  free=$(($1 * ($2 / 512) / 2)); shift 2
+  set -- $(stat -f -c '%a %S %c %d %T' "$at" 2>/dev/null)
+  if [ $# -lt 5 ]; then echo "$path 0"; continue; fi
+  free=$(($1 * ($2 / 512) / 2))
+  # A file system without a fixed number of inodes, such as btrfs, reports a total of 0.
+  inodes=$4; [ "$3" != 0 ] || inodes=''
+  shift 4
   type=$*; while [ "$type" != "${type#* }" ]; do type=${type%% *}-${type#* }; done
-  echo "$path $free $type"
+  echo "$path $free $type $inodes"
 done
 section mounts; cut -d' ' -f2 /proc/mounts
 section restricted

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 
+import { readSpace } from '#observe/parse/files.ts'
 import { spaceProblems } from '#preflight/disk-space.ts'
 import { cluster, host } from '../observe/samples.ts'
 
@@ -28,4 +29,15 @@ test('refuses a host that lacks space for the binaries of etcd', () => {
     spaceProblems(cluster, node1!, host(of, 'node1', { space }), { hasQuorum: true }).map(({ error }) => error.message)
   expect(found(of)).toEqual(['10 MiB are free for /opt/etcd/bin; the binaries of etcd need 80'])
   expect(found(cluster({ binaries: { installed: '/opt/etcd/bin' } }))).toEqual([])
+})
+
+test.each([
+  ['xfs 0', 1],
+  ['xfs 5000', 0],
+  ['btrfs ', 0],
+])('a disk with space that reports "%s" for its type and inodes has %i warnings', (reported, count) => {
+  const space = readSpace([`/var/lib/etcd 9000000 ${reported}`])
+  const found = spaceProblems(of, node1!, host(of, 'node1', { space }), { hasQuorum: true })
+  const warning = { warning: true, error: { next: [expect.stringMatching(/--on node1 -- df -i \/var\/lib\/etcd$/)] } }
+  expect(found).toMatchObject(Array.from({ length: count }, () => warning))
 })

@@ -66,6 +66,17 @@ describe.skipIf(process.platform !== 'linux').each(interpreters)('a host read by
     expect(hasWholeMember(clusterOn(of, 'node1'), observed)).toBe(!hasNoLog)
   })
 
+  test('notices a deleted log file that the member has open, although a newer one exists', async () => {
+    const [older, newer] = [join(folder, '0-0.wal'), join(folder, '1-9.wal')]
+    const member = spawn('sleep', ['60'], { stdio: ['ignore', openSync(older, 'w'), openSync(newer, 'w')] })
+    onTestFinished(() => void member.kill())
+    const isDeleted = async () =>
+      (await look(interpreter, local(), { systemctl: `echo MainPID=${member.pid}` })).process?.dataIsDeleted
+    expect(await isDeleted()).toBeUndefined()
+    rmSync(older)
+    expect(await isDeleted()).toBe(true)
+  })
+
   test('names the required units that are missing or masked', async () => {
     const of = local()
     const dropIn = ['Requires=here.service a\\x2db.mount masked.service silent.service']
