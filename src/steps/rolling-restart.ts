@@ -1,9 +1,10 @@
 import { describeDifferences, runsAsDesired } from '#desired/compare-process.ts'
 import { diffOf, differing, withInstalled, type DesiredFile } from '#desired/file.ts'
 import { startFiles, type DesiredMember, type DesiredState, type EtcdChange, type EtcdStep } from '#desired/state.ts'
-import { hasQuorum, isHealthy, isLeader, memberArguments, successorsOf, turnOf } from '#observe/members.ts'
+import { isHealthy, isLeader, memberArguments, successorsOf, turnOf } from '#observe/members.ts'
 import { undialable } from '#observe/network/failed-links.ts'
 import { namedAddresses, peersToReach, reachesPeers } from '#observe/network/peer-connections.ts'
+import { othersHaveQuorum } from '#observe/quorum-of-others.ts'
 import { reachedHosts, withHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { restartMember } from './scripts/start-and-restart.ts'
 import { memberFailure, memberState } from './scripts/startup-failure.ts'
@@ -100,7 +101,7 @@ function restartChange(
     },
     timeoutMs: 2 * member.node.timeouts.startMs + 120_000,
     stateOf: memberState,
-    explain: memberFailure(cluster, member.node, 'restart the member', hasQuorum(cluster, observed)),
+    explain: memberFailure(cluster, member.node, 'restart the member', othersHaveQuorum(cluster, host, observed)),
     predict: (before) =>
       withHost(before, host, (now) => ({
         ...healthyAfterStart(now, member),

@@ -177,7 +177,7 @@ const table: Entry[] = [
     pattern: /no space left on device/i,
     code: 'disk-full',
     reason: 'the disk is full',
-    next: 'free space on the file system of the data directory (`df -h`)',
+    next: 'free space on the file system of the data directory (`df -h`); if it has space, it lacks inodes (`df -i`)',
   },
   {
     pattern: /(\/\S+): read-only file system/i,

@@ -11,8 +11,9 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { withoutAlarms } from '#observe/active-alarms.ts'
 import { reclaimedMark, wouldRaiseAlarm } from '#observe/data/stored-database.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
-import { hasQuorum, isHealthy, isLeader, memberArguments, successorsOf } from '#observe/members.ts'
+import { isHealthy, isLeader, memberArguments, successorsOf } from '#observe/members.ts'
 import { linkedVoters } from '#observe/network/failed-links.ts'
+import { othersHaveQuorum } from '#observe/quorum-of-others.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { catchUp, catchUpName } from '#steps/catch-up.ts'
 import { memberFailure, memberState } from '#steps/scripts/startup-failure.ts'
@@ -130,7 +131,7 @@ function defragChange(cluster: Cluster, node: Node, defrag: Defrag & Database, o
       inUseBytes,
     ),
     stateOf: memberState,
-    explain: memberFailure(cluster, node, defragNames[way], hasQuorum(cluster, observed)),
+    explain: memberFailure(cluster, node, defragNames[way], othersHaveQuorum(cluster, node.name, observed)),
   }
 }
 
