@@ -16,10 +16,12 @@ import { wrongHostProblems, identityProblems, nodeIdentityProblems, placeOf } fr
 import { isAt } from '#observe/match-members.ts'
 import { matchedMembers, memberList, memberNameOn, memberOfNode, nameOf, withMembers } from '#observe/members.ts'
 import { pushedVersion } from '#observe/pushed-binaries.ts'
+import { othersHaveQuorum } from '#observe/quorum-of-others.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { isVacant } from '#observe/vacant-hosts.ts'
 import { changeIpLine } from '../addresses/change-ip-hint.ts'
 import { checkNewerData } from '../data/newer.ts'
+import { checkQuorumToReplace } from '../quorum/members.ts'
 import { unfinishedJoin } from './partial-join.ts'
 import { unlistedAdvice } from './unlisted.ts'
 
@@ -152,10 +154,16 @@ function differs(cluster: Cluster, node: Node, member: MemberEntry, observed: Ob
   const message = `etcd knows this member as ${member.name}, the inventory calls it ${node.name}`
   // Another member that ran with a copy of its data has renamed it in etcd's list.
   const isRenamed = on !== undefined && memberNameOn(cluster, on) === node.name
+  if (isRenamed) {
+    // No quorum check protects this command.
+    const stops = othersHaveQuorum(cluster, node.name, observed) ? '' : ', which interrupts the writes of the cluster'
+    const restart = suggest`exec --sudo --on ${node.name} -- systemctl restart ${cluster.service.name}`
+    return refused(node.name, { message }, [`restart it, so that it publishes its name again${stops}: ${restart}`])
+  }
+  const canReplace = !member.isLearner && checkQuorumToReplace(cluster, node.name, observed).length === 0
   return refused(node.name, { message }, [
-    isRenamed
-      ? `restart it, so that it publishes its name again: ${suggest`exec --sudo --on ${node.name} -- systemctl restart ${cluster.service.name}`}`
-      : `rename it to ${member.name} in the inventory`,
+    `rename it to ${member.name} in the inventory`,
+    ...(canReplace ? [`or rebuild the member under its new name: ${suggest`member replace ${node.name}`}`] : []),
   ])
 }
 

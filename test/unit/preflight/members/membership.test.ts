@@ -160,3 +160,14 @@ test('suggests replacing the member if the new address belongs to an empty host'
   expect(error?.message).toMatch(/the inventory says http:\/\/10\.0\.0\.4:2380, where node3 has no data$/)
   expect(error?.next[1]).toBe('or, if the previous host is lost: etcd-deploy member replace node3')
 })
+
+test('a renamed node can also be rebuilt under its new name, but only if the others have quorum', () => {
+  const renamed = inventory({ node3: undefined, third: { address: '10.0.0.3' } })
+  const next = (second = host(of, 'node2')) => {
+    const hosts = new Map(Object.entries({ node1: host(of, 'node1'), node2: second, third: host(of, 'node3') }))
+    return errorsOf(membershipProblems(renamed, { hosts })).flatMap((error) => error.next)
+  }
+  const back = 'rename it to node3 in the inventory'
+  expect(next()).toEqual([back, 'or rebuild the member under its new name: etcd-deploy member replace third'])
+  expect(next(stopped(of, 'node2'))).toEqual([back])
+})
