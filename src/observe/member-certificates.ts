@@ -56,7 +56,11 @@ export function validity(
   return { notAfter: certificate.notAfter.toISOString(), daysLeft: daysLeft(certificate, now), due }
 }
 
-export function certificatesOnDisk({ observed }: CertificateSources, host: string, path: string): Certificate[] {
+export function certificatesOnDisk(
+  { observed }: Pick<CertificateSources, 'observed'>,
+  host: string,
+  path: string,
+): Certificate[] {
   const text = reached(observed, host)?.files.get(path)?.text
   if (text === undefined) return []
   try {

@@ -2,18 +2,32 @@ import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
-import { reached, type ObservedState } from '#observe/state.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { runsOnDeletedData } from '#observe/data/member-data.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { admit } from './admit.ts'
+import { expiredOn, renewalLine } from './certificates/expired.ts'
 import { checkStartQuorum } from './quorum/start.ts'
 import { operationNodes } from './typed-operation.ts'
 import { statesIn, unfinishedOperation } from './unfinished.ts'
 
+interface StartAdvice {
+  names: NodeName[]
+  line: string
+  /** The command renews certificates, as `start` would refuse the expired ones. */
+  renews?: true
+}
+
 /** Returns the stopped members that can start, and the command for that. `local`: the controller's operation record. */
-export function startAdvice(
-  cluster: Cluster,
-  observed: ObservedState,
-  local?: OperationRecord,
-): { names: NodeName[]; line: string } {
+export function startAdvice(cluster: Cluster, observed: ObservedState, local?: OperationRecord): StartAdvice {
+  const advice = withPresentFiles(cluster, observed, local)
+  const { names } = advice
+  if (expiredOn(cluster, observed, names).length === 0) return advice
+  const line = renewalLine(cluster, observed, names, unfinishedOperation(observed, local))
+  return line === undefined ? advice : { names, line, renews: true }
+}
+
+function withPresentFiles(cluster: Cluster, observed: ObservedState, local?: OperationRecord): StartAdvice {
   const [stateOf, unfinished] = [statesIn(cluster, observed), unfinishedOperation(observed, local)]
   const all = cluster.nodes.map(({ name }) => name)
   const stopped = all.filter((name) => stateOf(name).kind === 'down' && reached(observed, name)?.process === undefined)
@@ -29,6 +43,8 @@ export function startAdvice(
   if (!suffice && admitted.length > names.length)
     return { names: admitted, line: suggest`start --on ${admitted.join(',')}` }
   // Without `--on`, these members would make the command fail.
-  const hasObstacle = all.some((name) => ['without data', 'lost'].includes(stateOf(name).kind))
+  const hasObstacle =
+    all.some((name) => ['without data', 'lost'].includes(stateOf(name).kind)) ||
+    reachedHosts(observed).some(([name, on]) => runsOnDeletedData(clusterOn(cluster, name), on))
   return { names, line: hasObstacle ? suggest`start --on ${names.join(',')}` : suggest`start` }
 }

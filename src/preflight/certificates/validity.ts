@@ -11,6 +11,7 @@ import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { Certificate } from '#pki/certificate.ts'
 import { isDue } from '#pki/reissue.ts'
 import type { PkiStore, StoredLeaf } from '#pki/store.ts'
+import { checkExpired } from './expired.ts'
 
 /** With an expired CA, members refuse new connections, so a restarted member could not rejoin the cluster. */
 export function expiredCaProblems(cluster: Cluster, store: PkiStore | undefined, now: Date): Problem[] {
@@ -25,8 +26,9 @@ export function expiredCaProblems(cluster: Cluster, store: PkiStore | undefined,
 }
 
 /**
- * Certificates that are not valid yet by a host's clock, are revoked, or are due for renewal. `restarted`: members that
- * restart without new certificates. With a revoked one, such a member could not connect again, so it refuses the run.
+ * Certificates that are not valid yet by a host's clock, are revoked, have expired, or are due for renewal. `restarted`:
+ * members that start without new certificates. With a revoked or expired one, such a member could not connect, so it
+ * refuses the run.
  */
 export function validityProblems(
   cluster: Cluster,
@@ -34,7 +36,10 @@ export function validityProblems(
   store: PkiStore | undefined,
   restarted: ReadonlySet<NodeName> = new Set(),
 ): Problem[] {
-  if (store === undefined || cluster.tls.mode === 'off') return []
+  // An expired CA has its own problem, and another command.
+  const hasValidCa = expiredCaProblems(cluster, store, new Date()).length === 0
+  const expired = hasValidCa ? checkExpired(cluster, observed, [...restarted]) : []
+  if (store === undefined || cluster.tls.mode === 'off') return expired
   const others = new Set(cluster.nodes.map(({ name }) => name).filter((name) => !restarted.has(name)))
   const authorities = Object.values(store.trust())
     .flat()
@@ -48,7 +53,7 @@ export function validityProblems(
     }),
     ...checkRevoked(cluster, store, restarted),
     ...asWarnings(checkRevoked(cluster, store, others)),
-    ...due(cluster, store, observed),
+    ...(expired.length > 0 ? expired : due(cluster, store, observed)),
   ]
 }
 
@@ -96,13 +101,19 @@ function due(cluster: Cluster, store: PkiStore, observed: ObservedState): Proble
   ]
   const once = [...new Map(leaves.map((leaf) => [leaf.serial, leaf])).values()]
   const soon = once.filter(({ certificate }) => isDue(certificate, now, followsLifetime({ cluster, observed })))
+  const ended = soon.filter(({ certificate }) => certificate.notAfter < now)
+  const valid = soon.filter((leaf) => !ended.includes(leaf))
+  return [...dueWarning(ended, 'have expired'), ...dueWarning(valid, 'expire soon')]
+}
+
+function dueWarning(soon: readonly StoredLeaf[], state: 'have expired' | 'expire soon'): Problem[] {
   if (soon.length === 0) return []
   const first = soon.toSorted((a, b) => a.certificate.notAfter.getTime() - b.certificate.notAfter.getTime())[0]
   const end = first?.certificate.notAfter.toISOString().slice(0, 10)
   const which = soon.map(({ name, kind }) => `${name} (${kind})`).join(', ')
   const error = new DeployError({
     code: 'certificates-expiring',
-    message: `certificates expire soon, the first on ${end}: ${which}`,
+    message: `certificates ${state}, the first on ${end}: ${which}`,
     next: suggest`rotate-certs`,
   })
   return [{ error, warning: true }]

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-import { beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 
 import { ClusterPki } from '#desired/cluster-pki.ts'
 import type { Cluster } from '#inventory/model.ts'
@@ -116,4 +116,11 @@ test('reports nothing for an unreachable host, without pki/ and without TLS', ()
   expect(validityProblems(fresh.of, observed(fresh.of, { node2: 6 * minuteMs }), undefined)).toEqual([])
   const off = cluster({ tls: { mode: 'off' } })
   expect(validityProblems(off, observed(off, { node2: 6 * minuteMs }), fresh.store)).toEqual([])
+})
+
+test('does not say that expired certificates expire soon', () => {
+  vi.useFakeTimers({ now: Date.now() + 21 * 24 * 60 * minuteMs, toFake: ['Date'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const messages = validityProblems(short.of, observed(short.of, {}), short.store).map(({ error }) => error.message)
+  expect(messages).toEqual([expect.stringMatching(/^certificates have expired, /)])
 })
