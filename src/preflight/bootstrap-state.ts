@@ -58,10 +58,11 @@ function formedBefore(
 ): { formation: Formation } | { refused: Problem[] } {
   const hosts = reachedHosts(changed)
   // Check first for data at another path or in deleted files, which would otherwise be reported as lost. `member add`
-  // stops no member, so deleted files do not matter to it.
+  // stops no member, so deleted files do not matter to it. The advice depends on the quorum, so it needs all hosts.
+  const among = new Set(changed.hosts.keys())
   const inUse = [
-    ...checkDataPaths(cluster, changed),
-    ...(joins === undefined ? checkDeletedData(cluster, changed) : []),
+    ...checkDataPaths(cluster, observed, among),
+    ...(joins === undefined ? checkDeletedData(cluster, observed, among) : []),
   ]
   if (inUse.length > 0) return { refused: inUse }
   const isOwn = (name: NodeName): boolean => reached(changed, name)?.formed?.clusterId === formed.clusterId

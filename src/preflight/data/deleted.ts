@@ -4,7 +4,7 @@ import type { Cluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { dataFolders } from '#inventory/paths/data-folders.ts'
 import { runsOnDeletedData } from '#observe/data/member-data.ts'
-import { memberList } from '#observe/members.ts'
+import { memberList, voters } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { checkQuorumToReplace } from '../quorum/members.ts'
 
@@ -31,13 +31,22 @@ function waysOn(cluster: Cluster, hosts: readonly NodeName[], observed: Observed
   const canReplace =
     memberList(observed) !== undefined &&
     hosts.every((host) => checkQuorumToReplace(cluster, host, observed).length === 0)
-  if (canReplace)
-    return [
-      `then rebuild ${hosts.length === 1 ? 'the member' : 'the members, one after the other'}, while the cluster serves:`,
-      ...hosts.map((host) => `  ${suggest`member replace ${host}`}`),
-    ]
-  return [
-    'then start a new cluster from that snapshot, which loses later writes, so stop the clients first:',
+  const rebuild = `rebuild ${hosts.length === 1 ? 'the member' : 'the members, one after the other'}, while the cluster serves:`
+  const replacements = hosts.map((host) => `  ${suggest`member replace ${host}`}`)
+  if (canReplace) return [`then ${rebuild}`, ...replacements]
+  const restore = [
+    'start a new cluster from that snapshot, which loses later writes, so stop the clients first:',
     `  ${suggest`snapshot restore --replace FILE`}`,
+  ] as const
+  // A member that is only stopped is no reason to give up the cluster.
+  const down = voters(cluster, observed).flatMap(({ name, health }) =>
+    health === 'healthy' || hosts.includes(name) ? [] : name,
+  )
+  if (down.length === 0) return [`then ${restore[0]}`, restore[1]]
+  return [
+    `then repair ${down.join(' and ')} as ${suggest`status`} advises, and ${rebuild}`,
+    ...replacements,
+    `only if that is not possible, ${restore[0]}`,
+    restore[1],
   ]
 }

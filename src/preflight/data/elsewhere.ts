@@ -1,19 +1,21 @@
 import { suggest, words } from '#base/suggest.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
+import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { ownPathKey, pathKey } from '#inventory/paths/path-key.ts'
 import { hasWholeMember } from '#observe/data/member-data.ts'
 import { pathsInUse, type PathsInUse } from '#observe/foreign/ownership.ts'
-import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
+import { hasQuorum, voters } from '#observe/members.ts'
+import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 
 type DataPaths = Pick<PathsInUse, 'data' | 'wal'>
 
 /** Members whose data is not where the inventory says, because `paths` was edited after they were set up. */
-export function checkDataPaths(cluster: Cluster, observed: ObservedState): Problem[] {
+export function checkDataPaths(cluster: Cluster, observed: ObservedState, among?: ReadonlySet<NodeName>): Problem[] {
   const found = reachedHosts(observed).flatMap(([host, on]) => {
     const own = clusterOn(cluster, host)
-    const now = otherPaths(own, on)
+    const now = among?.has(host) === false ? undefined : otherPaths(own, on)
     return now === undefined ? [] : [{ host, now, desired: own.paths, runs: on.process !== undefined }]
   })
   const alike = Map.groupBy(found, ({ now, desired }) =>
@@ -24,7 +26,7 @@ export function checkDataPaths(cluster: Cluster, observed: ObservedState): Probl
     if (first === undefined) return []
     const hosts = same.map(({ host }) => host)
     const differ = alike.size > 1 || haveOwnPaths(cluster)
-    return elsewhere(cluster, hosts, first.now, { runs: same.some(({ runs }) => runs), canMove: true, differ })
+    return elsewhere(cluster, hosts, first.now, { runs: same.some(({ runs }) => runs), observed, differ })
   })
 }
 
@@ -33,7 +35,7 @@ export function checkDataPathsOn(cluster: Cluster, host: NodeName, on: ReachedHo
   const now = otherPaths(clusterOn(cluster, host), on)
   if (now === undefined) return []
   const runs = on.process !== undefined
-  return elsewhere(cluster, [host], now, { runs, canMove: false, differ: haveOwnPaths(cluster) })
+  return elsewhere(cluster, [host], now, { runs, differ: haveOwnPaths(cluster) })
 }
 
 function haveOwnPaths({ nodes }: Cluster): boolean {
@@ -49,12 +51,15 @@ function otherPaths(cluster: HostCluster, on: ReachedHost): DataPaths | undefine
   return on.process === undefined && hasWholeMember(cluster, on) ? undefined : inUse
 }
 
-/** `differ`: other nodes have other directories, so the advice is for these hosts only. */
+/**
+ * `differ`: other nodes have other directories, so the advice is for these hosts only. Without `observed`, it offers
+ * no move.
+ */
 function elsewhere(
   cluster: Cluster,
   hosts: readonly NodeName[],
   now: DataPaths,
-  { runs, canMove, differ }: { runs: boolean; canMove: boolean; differ: boolean },
+  { runs, observed, differ }: { runs: boolean; observed?: ObservedState; differ: boolean },
 ): Problem[] {
   const { service } = cluster
   const { data, wal } = clusterOn(cluster, hosts[0] ?? '').paths
@@ -67,23 +72,41 @@ function elsewhere(
   const says = desired === undefined ? `no longer sets ${ownKeys}` : `sets ${keysNow} to ${desired}`
   const restore =
     is === undefined ? `remove ${keysNow} from the inventory again` : `restore ${ownKeys} in the inventory: '${is}'`
-  // These hosts have reported the paths, which are untrusted, so the suggested command must run only on them.
-  const on = differ || hosts.length < cluster.nodes.length ? words`--on ${hosts.join(',')}` : []
   const line = `[ "$(systemctl show -p MainPID ${service.name})" = MainPID=0 ] && ${moves(now, { data, wal }).join(' && ')}`
   return refusalOn(hosts.join(', '), {
     code: 'data-path-changed',
     message: `${who} their ${what} in ${is ?? `${now.data}/member/wal`}, but the inventory ${says}`,
     tried: `read the settings of ${service.name}.service`,
-    next: canMove
-      ? [
-          restore,
-          'or move the data while the cluster is stopped, with these commands:',
-          `  ${suggest`stop --allow-downtime`}`,
-          `  ${suggest`exec --sudo ${on} -- sh -c ${line}`}`,
-          `  ${suggest`up`}`,
-        ]
-      : [restore],
+    next: [restore, ...(observed === undefined ? [] : moveSteps(cluster, observed, hosts, line))],
   })
+}
+
+/** `line` has paths that these hosts have reported. They are untrusted, so it must run only on these hosts. */
+function moveSteps(cluster: Cluster, observed: ObservedState, hosts: readonly NodeName[], line: string): string[] {
+  const running = hosts.filter((host) => reached(observed, host)?.process !== undefined)
+  const all = voters(cluster, observed)
+  const serves = hasQuorum(cluster, observed)
+  if (serves && (running.length === 0 || quorumOf(all.length) < all.length)) {
+    const inOrder = [...hosts.filter((host) => !running.includes(host)), ...running]
+    const others = all.filter(({ name, health }) => health !== 'healthy' && !hosts.includes(name))
+    const mustWait = running.length > 0 && all.length - others.length - 1 < quorumOf(all.length)
+    const first = mustWait ? `, after the repair of ${others.map(({ name }) => name).join(' and ')}` : ''
+    return [
+      `or move the data${hosts.length > 1 ? ' of one host after the other' : ''} while the cluster serves${first}:`,
+      ...inOrder.flatMap((host) => [
+        ...(running.includes(host) ? [`  ${suggest`stop --on ${host}`}`] : []),
+        `  ${suggest`exec --sudo --on ${host} -- sh -c ${line}`}`,
+        `  ${suggest`up --on ${host}`}`,
+      ]),
+    ]
+  }
+  const only = (names: readonly NodeName[]) => names.length < cluster.nodes.length && words`--on ${names.join(',')}`
+  return [
+    `or move the data${serves ? '; the cluster is too small to serve meanwhile' : ''}:`,
+    ...(running.length === 0 ? [] : [`  ${suggest`stop ${only(running)} --allow-downtime`}`]),
+    `  ${suggest`exec --sudo ${only(hosts)} -- sh -c ${line}`}`,
+    `  ${suggest`up`}`,
+  ]
 }
 
 /** Shell commands that move the data; none overwrites a file. */

@@ -9,6 +9,7 @@ import type { ObservedFile, ReachedHost, ObservedState } from '#observe/state.ts
 import { decideFormation } from '#preflight/bootstrap-state.ts'
 import { checkHostIsOurs } from '#preflight/data/foreign.ts'
 import { preflight } from '#preflight/hosts.ts'
+import { startAdvice } from '#preflight/start-advice.ts'
 import { errorsOf } from '../errors-of.ts'
 import { away, cluster, host, stopped } from '../observe/samples.ts'
 
@@ -39,8 +40,9 @@ function deployed(of: Cluster, { runs = true, data: given }: { runs?: boolean; d
   return { hosts: new Map(hosts) }
 }
 
-function refusals(desired: Cluster, observed: ObservedState, joins?: string) {
-  const decided = decideFormation(desired, observed, pki, 'fresh', joins)
+function refusals(desired: Cluster, observed: ObservedState, joins?: string, only?: string) {
+  const among = only === undefined ? undefined : new Set([only])
+  const decided = decideFormation(desired, observed, pki, 'fresh', joins, { on: among })
   return 'refused' in decided
     ? errorsOf(decided.refused).map(({ host: on, message, next }) => ({ on, message, next: next.join('\n') }))
     : []
@@ -112,6 +114,39 @@ describe('paths of a formed cluster were edited in the inventory', () => {
     expect(refusals(plain, deployed(before)).map(({ next }) => next.split('\n')[0])).toEqual(
       names.map((name) => `restore nodes.${name}.paths.data in the inventory: '/data/${name}'`),
     )
+  })
+
+  const commands = (...about: Parameters<typeof refusals>) =>
+    refusals(...about).flatMap(({ next }) =>
+      [...next.matchAll(/etcd-deploy (.*?)(?: -- .*)?$/gm)].map(([, words]) => words),
+    )
+  const turn = (name: string) => [`stop --on ${name}`, `exec --sudo --on ${name}`, `up --on ${name}`]
+
+  test('a cluster that can spare a member keeps serving while the data moves', () => {
+    expect(commands(elsewhere, deployed(plain))).toEqual(names.flatMap(turn))
+    expect(commands(elsewhere, deployed(plain), undefined, 'node2')).toEqual(turn('node2'))
+  })
+
+  test('a stopped member moves first, and a lost one is repaired first', () => {
+    const { hosts } = deployed(plain)
+    const down = deployed(plain, { runs: false }).hosts.get('node3') ?? away
+    expect(commands(elsewhere, { hosts: new Map(hosts).set('node3', down) })).toEqual([
+      ...turn('node3').slice(1),
+      ...turn('node1'),
+      ...turn('node2'),
+    ])
+    const [refused] = refusals(elsewhere, { hosts: new Map(hosts).set('node3', away) })
+    expect(refused?.next).toContain('after the repair of node3')
+  })
+
+  test('only a cluster that cannot spare a member is stopped, and a stopped one starts as a whole', () => {
+    const nodes = { node1: { address: '10.0.0.1' }, node2: { address: '10.0.0.2' } }
+    expect(commands(cluster({ nodes, paths: { data: '/data/etcd' } }), deployed(cluster({ nodes })))).toEqual([
+      'stop --allow-downtime',
+      'exec --sudo',
+      'up',
+    ])
+    expect(commands(elsewhere, deployed(plain, { runs: false }))).toEqual(['exec --sudo', 'up'])
   })
 
   test('stopped members start once their data has been moved', () => {
@@ -187,6 +222,19 @@ describe('members that run on deleted data', () => {
     const observed = deleted(['node3'])
     const [refused] = refusals(of, { hosts: new Map(observed.hosts).set('node1', away) })
     expect(refused?.next.split('\n').at(-1)).toBe('  etcd-deploy snapshot restore --replace FILE')
+  })
+
+  test('with --on, the other members still count for the quorum, so no restore is advised', () => {
+    const [refused] = refusals(of, deleted(['node2']), undefined, 'node2')
+    expect(refused?.next.split('\n').at(-1)).toBe('  etcd-deploy member replace node2')
+  })
+
+  test('a stopped member is started before a restore is considered, and that start is not refused', () => {
+    const down = deployed(of, { runs: false }).hosts.get('node1') ?? away
+    const observed = { hosts: new Map(deleted(['node3']).hosts).set('node1', down) }
+    expect(refusals(of, observed)[0]?.next).toMatch(/repair node1 [^]* member replace node3\nonly if /)
+    expect(startAdvice(of, observed).line).toBe('etcd-deploy start --on node1')
+    expect(refusals(of, observed, undefined, 'node1')).toEqual([])
   })
 
   test('do not prevent that another member is rebuilt', () => {
