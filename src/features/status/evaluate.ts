@@ -120,6 +120,7 @@ function memberStatus(
     role: roleOf(member, term),
     ...verdict,
     hostReached: member.host !== undefined,
+    ...(member.hasDeletedData && { dataDeleted: true as const }),
     version: member.status?.version ?? member.metrics?.version ?? null,
     db: database(member),
     alarms: member.alarms?.map((kind) => alarmStatus(kind, cluster)) ?? null,
@@ -162,9 +163,15 @@ function quorumStatus(
     healthy: voters.filter(({ health }) => health === 'healthy').length,
     ...(unknown > 0 && { unknown }),
     needed: quorumOf(voters.length),
-    survives: failuresSurvived(voters),
+    survives: withoutDeleted(failuresSurvived(voters), voting),
     ...(critical.length > 0 && { critical }),
   }
+}
+
+/** A voter whose data was deleted still votes, but it may end by itself at any time, and cannot start again. */
+function withoutDeleted(survives: number, voting: readonly { member: MemberReading; verdict: Judged }[]): number {
+  const deleted = voting.filter(({ member, verdict }) => member.hasDeletedData && votes(verdict)).length
+  return Math.max(survives - deleted, Math.min(survives, 0))
 }
 
 function driftStatus({ drift, operation }: StatusReading, logins: readonly unknown[]): DriftStatus {
@@ -198,6 +205,7 @@ function exitCodeFor(
   const broken =
     quorum.survives < 0 ||
     members.some(({ health, hostReached, inInventory }) => health !== 'healthy' || (inInventory && !hostReached)) ||
+    members.some(({ dataDeleted }) => dataDeleted === true) ||
     brokenLinks.length > 0 ||
     status.warnings.some(({ isError }) => isError === true) ||
     (status.integrity?.verdict ?? 'equal') !== 'equal' ||

@@ -62,7 +62,10 @@ function serves({ host, elsewhere, status, clusterAlarmed, entry }: MemberReadin
   return (clusterAlarmed || isLearner) && status?.leader !== undefined
 }
 
-function judgeHost(host: NonNullable<MemberReading['host']>, { status, startLine }: MemberReading): Verdict {
+function judgeHost(
+  host: NonNullable<MemberReading['host']>,
+  { status, startLine, needsRenewal }: MemberReading,
+): Verdict {
   const { unit, process, etcd, formerUnit, found } = host
   if (found !== undefined) return { health: 'unhealthy', trouble: mainLine(etcd?.trouble ?? '') }
   const restarts = unit.restarts > 0 ? `, restarted ${countText(unit.restarts, 'time')}` : ''
@@ -89,7 +92,8 @@ function judgeHost(host: NonNullable<MemberReading['host']>, { status, startLine
   if (unit.active === 'activating') return { health: 'starting', trouble: 'it is waiting for its peers' }
   if (process === undefined) {
     const result = unit.result === '' || unit.result === 'success' ? '' : `: ${unit.result}`
-    const next = unit.active === 'failed' || startLine === undefined ? '' : `; start it with: ${startLine}`
+    const how = needsRenewal ? 'certificates have expired, so renew them first' : 'start it with'
+    const next = unit.active === 'failed' || startLine === undefined ? '' : `; ${how}: ${startLine}`
     return {
       health: 'stopped',
       trouble: `${unit.active === 'failed' ? 'it has failed' : 'it does not run'}${result}${restarts}${next}`,

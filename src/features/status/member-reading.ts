@@ -3,6 +3,8 @@ import type { EndpointStatus, MemberEntry } from '#etcd/etcdctl-output.ts'
 import type { MemberMetrics } from '#etcd/metrics.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { clientUrls } from '#inventory/network/urls.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { runsOnDeletedData } from '#observe/data/member-data.ts'
 import { targetProblems } from '#observe/identity.ts'
 import type { MemberMatch } from '#observe/match-members.ts'
 import { hasLostData } from '#observe/member-state.ts'
@@ -23,6 +25,7 @@ export interface MemberReading {
   /** The list is unknown, and `pki/` does not record this node. */
   isNoMemberYet: boolean
   host: ReachedHost | undefined
+  hasDeletedData: boolean
   /** So many members are healthy that this one can be restarted or replaced. */
   hasQuorum: boolean
   /** The cause of its failure according to its journal. */
@@ -30,6 +33,8 @@ export interface MemberReading {
   hostError: Error | undefined
   /** The command that starts it, if it is stopped and any command can. */
   startLine: string | undefined
+  /** `startLine` renews expired certificates first. */
+  needsRenewal: boolean
   /** The commands for the case that its host or its data is lost. */
   ifLost: readonly string[]
   status: EndpointStatus | undefined
@@ -95,10 +100,12 @@ function memberReading(
     ...member,
     isNoMemberYet: recordedVoters?.includes(member.name) === false,
     host,
+    hasDeletedData: host !== undefined && runsOnDeletedData(clusterOn(cluster, member.name), host),
     diagnosis: diagnose(journals?.get(member.name) ?? '', { name: member.name, canBeReplaced }),
     hasQuorum: canBeReplaced,
     hostError: found?.kind === 'unreachable' ? found.error : undefined,
     startLine: start.names.includes(member.name) ? start.line : undefined,
+    needsRenewal: start.renews === true,
     ifLost: canBeReplaced ? repairsIfLost(reading, member.name) : [],
     status,
     metrics: onWire?.kind === 'read' ? onWire.metrics : undefined,

@@ -89,7 +89,10 @@ export interface QuorumStatus {
   unknown?: number
   /** The votes that a write needs. */
   needed: number
-  /** The number of voters that can fail before writes stop, over the links that work. If negative, that many are already missing. */
+  /**
+   * The number of voters that can fail before writes stop, over the links that work. If negative, that many are already
+   * missing. A voter with `dataDeleted` may end by itself at any time, so it lowers this number, but not below 0.
+   */
   survives: number
   /** The voters that must not fail, because links between the others are down. Absent if there are none. */
   critical?: string[]
@@ -107,6 +110,8 @@ export interface MemberStatus extends Suggesting {
   /** What to do if its host is unreachable. */
   next: readonly string[]
   hostReached: boolean
+  /** Present if it runs on files that were deleted, so that it could not start again. */
+  dataDeleted?: true
   version: string | null
   db: { sizeBytes: number; inUseBytes: number | null; quotaBytes: number | null } | null
   alarms: AlarmStatus[] | null

@@ -22,6 +22,7 @@ import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { EndedMember } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { checkRevoked } from '#preflight/certificates/validity.ts'
+import { checkDeletedData } from '#preflight/data/deleted.ts'
 import { lostQuorumProblems } from '#preflight/lost-host.ts'
 import {
   EndedMemberWarning,
@@ -118,6 +119,7 @@ export async function readStatus(
   ]
     .filter(({ warning, error }) => warning === true && !(error instanceof EndedMemberWarning))
     .concat(checkRevoked(cluster, pki), checkUnshared(cluster, observed))
+    .concat(namesDeletedData(drift) || isRestore(unfinished) ? [] : checkDeletedData(cluster, observed))
     .map(({ error }) => error)
   const ofEnded = ended.flatMap((member) => endedWarnings(cluster, member, endedStates?.get(member), asked))
   const local = hasEndedElsewhere(observed, operation) ? undefined : operation
@@ -149,6 +151,11 @@ export async function readStatus(
     ],
     now: new Date(),
   }
+}
+
+/** The drift lacks this refusal on a controller without `pki/`, or if another one comes first. */
+function namesDeletedData(drift: ObservedDrift): boolean {
+  return drift.kind === 'seen' && drift.refused.some(({ code }) => code === 'data-deleted')
 }
 
 /** A controller that only watches needs no `pki/`, so this leaves the exit code alone. */

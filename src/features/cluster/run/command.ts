@@ -6,6 +6,7 @@ import { manual } from '#base/manual.ts'
 import type { Problem } from '#engine/problem.ts'
 import { loadModule } from '#inventory/loading/module.ts'
 import type { ObservedState } from '#observe/state.ts'
+import { checkDeletedData } from '#preflight/data/deleted.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
 import { withSession, type Session } from '#session/session.ts'
@@ -54,7 +55,13 @@ async function providerOf(
     const hosts = hostsProvider(cluster, await session.state.record.read())
     // The public API gives every step a whole desired state. Without members, no step can bootstrap a cluster from it.
     const desired = { cluster, formation: { kind: 'bootstrap', token: '' } as const, members: new Map() }
-    return { provider: { ...hosts, prepare: () => Promise.resolve(desired) }, toBeMade: () => Promise.resolve([]) }
+    // A provider for etcd refuses deleted data when it prepares.
+    const guard: typeof hosts.guard = (change, wanted, observed) =>
+      checkDeletedData(cluster, observed, new Set([change.takesDown ?? '']))[0] ?? hosts.guard(change, wanted, observed)
+    return {
+      provider: { ...hosts, guard, prepare: () => Promise.resolve(desired) },
+      toBeMade: () => Promise.resolve([]),
+    }
   }
   const etcd = await openProvider(session, { narrowable: 'up', mayLackUnits: true })
   const provider = askingBeforeOlderFiles(etcd, playbook.stages, session)

@@ -40,7 +40,7 @@ function who(status: ClusterStatus, colors: Colors): string {
   const { healthy, voters } = quorum
   const learners = members.filter(({ role }) => role === 'learner').length
   const isAlarmed = (alarms?.length ?? 0) > 0 || members.some(({ health }) => health === 'alarm')
-  const all = isAlarmed ? 'all in quorum' : 'all healthy'
+  const all = isAlarmed || members.some(({ dataDeleted }) => dataDeleted === true) ? 'all in quorum' : 'all healthy'
   const counts = [
     countText(voters, learners > 0 ? 'voter' : 'member'),
     healthy === voters ? all : `${healthy} healthy`,
@@ -59,6 +59,11 @@ function wrongBesides({ quorum, members, alarms: all, brokenLinks, warnings }: C
   const alarms = [...new Set([...ofMembers, ...(all ?? [])].map(({ kind }) => kind))]
   const alarmed = alarms.length === 0 ? [] : [`alarm ${alarms.join(', ')}`]
   if (warnings.some(({ code }) => loginCodes.has(code))) alarmed.push('etcd-deploy cannot log in')
+  const deleted = members.flatMap(({ name, dataDeleted }) => (dataDeleted === true ? name : []))
+  if (deleted.length > 0)
+    alarmed.push(
+      `${deleted.length === members.length ? 'no member could' : `${deleted.join(', ')} could not`} start again (data deleted)`,
+    )
   if (quorum.healthy < quorum.voters) return alarmed
   const others = members.filter(({ health }) => health !== 'healthy' && health !== 'alarm')
   const unread = members.filter(({ health, inInventory, hostReached }) => {

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { manual } from '#base/manual.ts'
 import type { ClusterStatus } from '#features/status/model.ts'
 import { noColors } from '#ui/colors.ts'
-import { away, cluster, metrics, reading, stopped } from '../../../observe/samples.ts'
+import { away, cluster, host, metrics, reading, stopped } from '../../../observe/samples.ts'
 import { statusOf, statusText } from '../with-sections.ts'
 
 function text(status: ClusterStatus, columns = 100): string {
@@ -173,4 +173,15 @@ test.each([
   const fine = { ...place, notSeen: null, notAfter: '2030-01-10T00:00:00Z', daysLeft: 9, due: false, differs: null }
   expect(text({ ...well, deliveries: [fine] })).toBe(text(well))
   expect(text({ ...well, deliveries: [{ ...fine, ...facts }] })).toContain(line)
+})
+
+test.each([
+  [['node1', 'node2', 'node3'], 'no member could start again'],
+  [['node2'], 'node2 could not start again'],
+])('the headline does not call %j healthy if their data was deleted', (names, trouble) => {
+  const process = { executable: '', upS: 90, environment: {}, dataIsDeleted: true } as const
+  const status = statusOf(reading(Object.fromEntries(names.map((name) => [name, host(cluster(), name, { process })]))))
+  expect(text(status).split('\n')[0]).toBe(
+    `✖ prod: 3 members, all in quorum, but ${trouble} (data deleted); survives no further failure`,
+  )
 })
