@@ -3,11 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, expect, test } from 'vitest'
 
 import { createPki } from '#pki/open.ts'
-import type { PkiStore } from '#pki/store.ts'
 import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { expectReported, eventsOf, expectDone, summaryOf, problemText } from '../support/run-events.ts'
 import { servedSerials, startTimes } from '../support/served-certificates.ts'
+import { issueShortLived } from '../support/short-lived.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
 
@@ -60,7 +60,7 @@ test.each(['the quorum is lost', 'open connections still work'] as const)(
 )
 
 test('rotate-certs restores a cluster that lost its quorum because all certificates expired', async () => {
-  const expiry = await issueAgain(await storeOf(site), 25)
+  const expiry = await issueShortLived(await storeOf(site), 25)
   await expectDone(site.run('up'))
   await expiredAndRestarted(expiry)
   const started = await startTimes(hosts)
@@ -68,22 +68,6 @@ test('rotate-certs restores a cluster that lost its quorum because all certifica
   expect(await startTimes(hosts)).toEqual(started)
   await expectBack()
 })
-
-/** Issues the same certificates again, valid for the given number of seconds. Returns when they expire. */
-async function issueAgain(store: PkiStore, seconds: number): Promise<number> {
-  const notBefore = new Date(Date.now() - 300_000)
-  const days = (300 + seconds) * (1000 / dayMs)
-  const leaves = [...new Map(store.issued.map((each) => [`${each.name} ${each.kind}`, each])).values()].flatMap(
-    ({ name, kind }) => store.leaf(name, kind) ?? [],
-  )
-  const issued = await store.issue(
-    leaves.map(({ name, kind, certificate }) => {
-      const { dnsNames, ipAddresses, name: subject } = certificate
-      return { name, kind, dnsNames, ipAddresses, cn: subject.cn ?? name, subject: {}, key: 'ecdsa-p256', notBefore, days } // prettier-ignore
-    }),
-  )
-  return Math.max(...issued.map(({ certificate }) => certificate.notAfter.getTime()))
-}
 
 /** Restarts the members, because their open connections would outlive the certificates. */
 async function expiredAndRestarted(expiryMs: number): Promise<void> {

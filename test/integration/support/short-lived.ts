@@ -1,0 +1,19 @@
+import type { PkiStore } from '#pki/store.ts'
+
+const dayMs = 86_400_000
+
+/** Issues the same certificates again, valid for the given number of seconds. Returns when they expire. */
+export async function issueShortLived(store: PkiStore, seconds: number): Promise<number> {
+  const notBefore = new Date(Date.now() - 300_000)
+  const days = (300 + seconds) * (1000 / dayMs)
+  const leaves = [...new Map(store.issued.map((each) => [`${each.name} ${each.kind}`, each])).values()].flatMap(
+    ({ name, kind }) => store.leaf(name, kind) ?? [],
+  )
+  const issued = await store.issue(
+    leaves.map(({ name, kind, certificate }) => {
+      const { dnsNames, ipAddresses, name: subject } = certificate
+      return { name, kind, dnsNames, ipAddresses, cn: subject.cn ?? name, subject: {}, key: 'ecdsa-p256', notBefore, days } // prettier-ignore
+    }),
+  )
+  return Math.max(...issued.map(({ certificate }) => certificate.notAfter.getTime()))
+}
