@@ -90,10 +90,15 @@ function judgeHost(
   if (unit.active === 'activating' && unit.sub === 'start-pre')
     return { health: 'starting', trouble: 'its service still runs the commands before etcd (ExecStartPre)' }
   if (unit.active === 'activating') return { health: 'starting', trouble: 'it is waiting for its peers' }
+  if (process === undefined && needsRenewal && startLine !== undefined)
+    return {
+      health: 'stopped',
+      trouble: 'it does not run, and certificates have expired',
+      next: [`renew them: ${startLine}`],
+    }
   if (process === undefined) {
     const result = unit.result === '' || unit.result === 'success' ? '' : `: ${unit.result}`
-    const how = needsRenewal ? 'certificates have expired, so renew them first' : 'start it with'
-    const next = unit.active === 'failed' || startLine === undefined ? '' : `; ${how}: ${startLine}`
+    const next = unit.active === 'failed' || startLine === undefined ? '' : `; start it with: ${startLine}`
     return {
       health: 'stopped',
       trouble: `${unit.active === 'failed' ? 'it has failed' : 'it does not run'}${result}${restarts}${next}`,
