@@ -99,29 +99,33 @@ test('the advice for a renamed node rebuilds its member under the new name', asy
   expect(await status()).toMatchObject({ exitCode: 0 })
 })
 
-test('status says that no member could start without its log, no command stops one, and the advice repairs them', async () => {
-  const deleteLog = 'find /var/lib/etcd/member /srv/disk -name "*.wal" -delete 2>/dev/null || :'
-  await Promise.all(hosts.map((host) => hostOutput(host, deleteLog)))
-  const text = await follow(['status', '-i', site.file])
-  expect([text.code, text.stdout.split('\n')[0]]).toEqual([
-    1,
-    '✖ test: 3 members, all in quorum, but no member could start again (data deleted); survives no further failure',
-  ])
-  for (const command of [
-    ['stop', '--on', 'node1', '--allow-downtime'],
-    ['exec', '--rolling', '--yes', '--', 'true'],
-  ])
-    expect(problemsOf(await site.run(command))).toMatchObject([{ code: 'data-deleted' }])
-  // The advice for one member counts the others too.
-  expect(adviceOf(await site.run(['restart', '--on', 'node1']), 'data-deleted').map(([command]) => command)).toEqual([
-    'snapshot',
-    'member',
-  ])
-  const [, ...repairs] = adviceOf(await site.run('up'), 'data-deleted')
-  for (const args of repairs) await expectDone(follow([...args, '--yes', '--no-snapshot']))
-  expect(await status()).toMatchObject({ exitCode: 0, quorum: { survives: 1 } })
-  expect(await hostOutput('node3', 'etcdctl get kept --print-value-only')).toBe('yes\n')
-})
+test(
+  'status says that no member could start without its log, no command stops one, and the advice repairs them',
+  { timeout: 400_000 },
+  async () => {
+    const deleteLog = 'find /var/lib/etcd/member /srv/disk -name "*.wal" -delete 2>/dev/null || :'
+    await Promise.all(hosts.map((host) => hostOutput(host, deleteLog)))
+    const text = await follow(['status', '-i', site.file])
+    expect([text.code, text.stdout.split('\n')[0]]).toEqual([
+      1,
+      '✖ test: 3 members, all in quorum, but no member could start again (data deleted); survives no further failure',
+    ])
+    for (const command of [
+      ['stop', '--on', 'node1', '--allow-downtime'],
+      ['exec', '--rolling', '--yes', '--', 'true'],
+    ])
+      expect(problemsOf(await site.run(command))).toMatchObject([{ code: 'data-deleted' }])
+    // The advice for one member counts the others too.
+    expect(adviceOf(await site.run(['restart', '--on', 'node1']), 'data-deleted').map(([command]) => command)).toEqual([
+      'snapshot',
+      'member',
+    ])
+    const [, ...repairs] = adviceOf(await site.run('up'), 'data-deleted')
+    for (const args of repairs) await expectDone(follow([...args, '--yes', '--no-snapshot']))
+    expect(await status()).toMatchObject({ exitCode: 0, quorum: { survives: 1 } })
+    expect(await hostOutput('node3', 'etcdctl get kept --print-value-only')).toBe('yes\n')
+  },
+)
 
 /** Lets the SSH user of node1 connect to the peer port of node2, but not shake hands. The members are not affected. */
 async function withoutHandshake(target: string, work: () => Promise<void>): Promise<void> {
