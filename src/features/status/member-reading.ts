@@ -8,8 +8,8 @@ import { runsOnDeletedData } from '#observe/data/member-data.ts'
 import { targetProblems } from '#observe/identity.ts'
 import type { MemberMatch } from '#observe/match-members.ts'
 import { hasLostData } from '#observe/member-state.ts'
-import { hasQuorum, matchedMembers, memberHost, memberOfNode, nameOf } from '#observe/members.ts'
-import type { ObservedHost, ReachedHost, ObservedState } from '#observe/state.ts'
+import { hasQuorum, isHealthy, matchedMembers, memberHost, memberOfNode, nameOf } from '#observe/members.ts'
+import { reachedHosts, type ObservedHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { replacement } from '#preflight/data/replacement.ts'
 import { waysWithout } from '#preflight/lost-host.ts'
 import { startAdvice } from '#preflight/start-advice.ts'
@@ -96,12 +96,17 @@ function memberReading(
   const onWire = wire.get(member.name)?.metrics
   const id = member.entry?.id ?? status?.memberId
   const canBeReplaced = hasQuorum(cluster, observed)
+  // A healthy member proves a quorum, also if the hosts of the other voters cannot be read.
+  const isUncertain = !canBeReplaced && reachedHosts(observed).some(([, on]) => isHealthy(on))
   return {
     ...member,
     isNoMemberYet: recordedVoters?.includes(member.name) === false,
     host,
     hasDeletedData: host !== undefined && runsOnDeletedData(clusterOn(cluster, member.name), host),
-    diagnosis: diagnose(journals?.get(member.name) ?? '', { name: member.name, canBeReplaced }),
+    diagnosis: diagnose(journals?.get(member.name) ?? '', {
+      name: member.name,
+      canBeReplaced: isUncertain ? undefined : canBeReplaced,
+    }),
     hasQuorum: canBeReplaced,
     hostError: found?.kind === 'unreachable' ? found.error : undefined,
     startLine: start.names.includes(member.name) ? start.line : undefined,

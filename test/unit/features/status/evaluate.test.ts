@@ -368,3 +368,9 @@ test('status advises to restart a member that hangs, but not one that waits for 
   const alone = reading({ node1: stopped(three, 'node1'), node2: silent, node3: away })
   expect(member(alone, 'node2').next).toEqual([])
 })
+
+test('the advice for damaged data claims no lost quorum while a member is healthy', () => {
+  const hosts = { node2: stopped(three, 'node2', { active: 'failed' }), node3: away }
+  const { next } = member(reading(hosts, { journals: new Map([['node2', 'panic: invalid database']]) }), 'node2')
+  expect(next.join()).toContain('whether the others have a quorum')
+})
