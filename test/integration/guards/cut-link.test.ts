@@ -1,5 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { readdirSync, readFileSync } from 'node:fs'
 
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 
@@ -13,6 +12,7 @@ import { expectEnd } from '../support/restores.ts'
 import { expectDone, problemsOf, problemText, stoppedMembers } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { untilAllHealthy } from '../support/until-healthy.ts'
+import { restartingPlaybook } from './restarting-playbook.ts'
 
 const three: NodeName[] = ['node1', 'node2', 'node3']
 const long = { timeout: 400_000 }
@@ -34,13 +34,12 @@ test('with one cut link, no command stops the member that holds the cluster toge
   onTestFinished(() => recorder.abandon())
   const { address } = labHost(right)
   const heal = await withRules(left, [`INPUT -s ${address} -j DROP`, `OUTPUT -d ${address} -j DROP`])
-  writeFileSync(join(site.folder, 'bounce.ts'), bouncing(middle))
   const before = await traces()
   for (const command of [
     ['stop', '--on', middle, '--yes'],
     ['exec', '--rolling', '--yes', '--', 'true'],
     ['restart'],
-    ['run', join(site.folder, 'bounce.ts')],
+    ['run', restartingPlaybook(site, middle)],
     ['member remove', middle, '--yes'],
     ['member replace', middle, '--yes'],
     ['rotate-certs', '--ca', '--yes'],
@@ -128,13 +127,4 @@ async function traces(): Promise<unknown> {
   const processes = await Promise.all(three.map((host) => hostOutput(host, 'pidof etcd')))
   const files = readdirSync(site.folder, { recursive: true }).filter((path) => /\.db$|operation/.test(String(path)))
   return [await footprints(three), processes, files, readFileSync(site.file, 'utf8')]
-}
-
-function bouncing(host: NodeName): string {
-  return `import { definePlaybook } from 'etcd-deploy'
-const change = { host: '${host}', takesDown: '${host}', what: 'bounce', why: 'a test', timeoutMs: 60_000 }
-const script = { text: 'systemctl restart etcd' }
-const steps = [{ name: 'bounce', next: () => [{ ...change, script, predict: (observed) => observed }] }]
-export default definePlaybook({ name: 'bounce', about: 'hosts', stages: [{ name: 'bounced', steps, reached: () => false }] })
-`
 }

@@ -7,6 +7,7 @@ import { newCluster } from '../support/new-cluster.ts'
 import { expectEnd } from '../support/restores.ts'
 import { expectDone } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
+import { restartingPlaybook } from './restarting-playbook.ts'
 
 const three: NodeName[] = ['node1', 'node2', 'node3']
 const long = { timeout: 300_000 }
@@ -25,7 +26,13 @@ test('no command starts a stopped member that has forced a new cluster', long, a
   const { stdout } = await site.run('status')
   expect(JSON.parse(stdout)).toMatchObject({ exitCode: 1, sides })
   expect(suggestionsOf(stdout).map(([command]) => command)).not.toContain('start')
-  for (const command of [['start'], ['start', '--on', 'node3'], ['up'], ['restart']])
+  for (const command of [
+    ['start'],
+    ['start', '--on', 'node3'],
+    ['up'],
+    ['restart'],
+    ['run', restartingPlaybook(site, 'node3')],
+  ])
     await expectEnd(site.run(command), 3, /2 separate clusters/)
   expect((await onHost('node3', 'pidof etcd')).stdout).toBe('')
   await hostOutput('node1', 'etcdctl put still serving')

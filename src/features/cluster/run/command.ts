@@ -6,7 +6,6 @@ import { manual } from '#base/manual.ts'
 import type { Problem } from '#engine/problem.ts'
 import { loadModule } from '#inventory/loading/module.ts'
 import type { ObservedState } from '#observe/state.ts'
-import { checkDeletedData } from '#preflight/data/deleted.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
 import { withSession, type Session } from '#session/session.ts'
@@ -14,9 +13,9 @@ import { applyStages, providerFor } from '#session/stages/apply.ts'
 import { askingBeforeDowntime } from '#session/stages/ask-before-downtime.ts'
 import { askingBeforeOlderFiles } from '#session/stages/ask-before-older-files.ts'
 import { openProvider, type ClusterProvider } from '#session/stages/etcd-provider.ts'
-import { hostsProvider } from '#session/stages/hosts-provider.ts'
 import type { Playbook } from '#steps/playbook.ts'
 import { answerPlan, planWaves } from '../plan-waves.ts'
+import { providerOfHosts } from './provider-of-hosts.ts'
 import { playbookProblems, isRecord } from './validate-playbook.ts'
 import { checkedStage } from './validate-step.ts'
 
@@ -50,19 +49,8 @@ async function providerOf(
   session: Session,
   playbook: Playbook,
 ): Promise<{ provider: ClusterProvider; toBeMade(observed: ObservedState): Promise<readonly string[]> }> {
-  const { cluster } = session
-  if (playbook.about === 'hosts') {
-    const hosts = hostsProvider(cluster, await session.state.record.read())
-    // The public API gives every step a whole desired state. Without members, no step can bootstrap a cluster from it.
-    const desired = { cluster, formation: { kind: 'bootstrap', token: '' } as const, members: new Map() }
-    // A provider for etcd refuses deleted data when it prepares.
-    const guard: typeof hosts.guard = (change, wanted, observed) =>
-      checkDeletedData(cluster, observed, new Set([change.takesDown ?? '']))[0] ?? hosts.guard(change, wanted, observed)
-    return {
-      provider: { ...hosts, guard, prepare: () => Promise.resolve(desired) },
-      toBeMade: () => Promise.resolve([]),
-    }
-  }
+  if (playbook.about === 'hosts')
+    return { provider: await providerOfHosts(session), toBeMade: () => Promise.resolve([]) }
   const etcd = await openProvider(session, { narrowable: 'up', mayLackUnits: true })
   const provider = askingBeforeOlderFiles(etcd, playbook.stages, session)
   return { provider, toBeMade: (observed) => etcd.toBeMade(observed) }
