@@ -14,6 +14,8 @@ export interface Answer {
   pauses: string[]
   /** It names `--allow-downtime` as the way to continue. */
   asksForDowntime: boolean
+  /** How many more failures the cluster survives, according to `status`. */
+  survives: number | undefined
 }
 
 interface Line {
@@ -54,6 +56,7 @@ export function answerOf(exitCode: number | null, output: string): Answer {
       ),
     ].filter((each) => changesMembers.test(each)),
     pauses: lines.flatMap(({ type, stage = '' }) => (type === 'pause' ? stage : [])),
+    survives: status?.quorum?.survives,
     asksForDowntime: JSON.stringify(errors).includes('--allow-downtime'),
   }
 }

@@ -1,11 +1,13 @@
 import { flawInData } from './end-data.ts'
 import { differenceOf, isHealthy, leftoverIn } from './end-state.ts'
 import { isBeyondAdvice, type Finding } from './excuses.ts'
+import { hasSoundQuorum, voters } from './model/etcd.ts'
+import { blockedMachine } from './model/links.ts'
 import type { World } from './model/world.ts'
 import type { Setting } from './scenarios.ts'
 import type { Start } from './starts.ts'
 import { stateKey } from './state-key.ts'
-import { isCommand, perform, takeStep, type Outcome } from './steps.ts'
+import { isChanged, isCommand, perform, takeStep, type Outcome } from './steps.ts'
 import { acceptsDowntime, choicesIn, localRecord, replaceableNode, type Choice } from './user.ts'
 
 export interface Result {
@@ -47,8 +49,10 @@ export class Exploration {
     // Breadth first, so that each finding has a short trace.
     const queue: { position: Position; trace: string[]; detours: number }[] = []
     await this.#checkRefusal()
-    for (const { world, trace } of starts)
-      queue.push({ position: await this.#readStatus(world, trace), trace, detours })
+    for (const start of starts) {
+      const { world, trace } = await this.#attempt(start)
+      queue.push({ position: await this.#readStatus(world, trace), trace, detours: start.attempt ? 0 : detours })
+    }
     for (const { position, trace, detours: left } of queue) {
       if (this.#visited.has(`${position.id} ${left}`)) continue
       this.#visited.add(`${position.id} ${left}`)
@@ -70,6 +74,25 @@ export class Exploration {
     const { answer, world } = await this.#perform(before, refused, [refused])
     if (choicesIn(world, answer.advice)[0]?.command !== commands[0])
       this.#report('Live', `${refused} does not name ${commands[0]}: ${answer.message}`, [refused])
+  }
+
+  /** The fault is older than the command, which must therefore refuse at once, or succeed. */
+  async #attempt({ world: first, trace: before, attempt }: Start): Promise<Start> {
+    let [world, trace] = [first, before]
+    for (const step of attempt?.split('; ') ?? []) {
+      trace = [...trace, step]
+      if (!isCommand(step)) {
+        world = await takeStep(this.#setting, world, step)
+        continue
+      }
+      const { answer, world: after } = await this.#perform(world, step, trace)
+      if (answer.exitCode === 1 && isChanged(world, after))
+        this.#report('Safe', `${step} fails after a change: ${answer.message}`, trace)
+      if (!isChanged(world, after)) return { world: first, trace: before }
+      // The end differs from that of the scenario's own commands.
+      world = { ...after, user: { ...after.user, hasGivenUp: true } }
+    }
+    return { world, trace }
   }
 
   async #follow({ world }: Position, { command, mustWork }: Choice, before: string[]): Promise<Position> {
@@ -98,7 +121,10 @@ export class Exploration {
     // Before the record is written, only the user knows of a restore.
     const hasBegun = localRecord(world) !== undefined || world.etcd.id !== before.etcd.id || world.user.hasGivenUp
     if (restores !== undefined && !hasBegun) return this.#positionOf(world, choicesIn(world, commands))
-    const { exitCode, advice } = (await this.#perform(world, 'status', [...trace, 'status'])).answer
+    const { exitCode, advice, survives = 0 } = (await this.#perform(world, 'status', [...trace, 'status'])).answer
+    const needed = survives > 0 ? voters(world).find((member) => !hasSoundQuorum(world, [member])) : undefined
+    if (needed !== undefined)
+      this.#report('Honest', `status says that the cluster survives a failure, but it needs ${needed.name}`, trace)
     const choices = choicesIn(world, advice)
     const lost = replaceableNode(world)
     if (lost !== undefined && !choices.some(({ command }) => command.startsWith(`member replace ${lost}`)))
@@ -134,7 +160,8 @@ export class Exploration {
 
   async #checkEnd(world: World, trace: string[]): Promise<void> {
     const { before } = this.#setting
-    if (!isHealthy(world)) return this.#report('Same end', 'status calls an unhealthy cluster healthy', trace)
+    if (!isHealthy(world) || blockedMachine(world))
+      return this.#report('Same end', 'status calls an unhealthy cluster healthy', trace)
     const difference =
       leftoverIn(world) ??
       flawInData(world, this.#setting) ??

@@ -1,4 +1,4 @@
-import { machineRunning } from './model/etcd.ts'
+import { hasSoundQuorum, machineRunning } from './model/etcd.ts'
 import type { World } from './model/world.ts'
 import type { Setting } from './scenarios.ts'
 import { endsCluster, lostNodes } from './user.ts'
@@ -25,10 +25,16 @@ export function harmsOf(
   const mayStop = command.includes('--allow-downtime') || endsCluster(start, command)
   const mustBeClosed = before.etcd.store.auth.isOn && command !== 'auth disable'
   let hadQuorum = start.etcd.leader !== undefined
+  let hadSoundQuorum = hasSoundQuorum(start)
   return (world) => {
     const hasQuorum = world.etcd.leader !== undefined
     if (hadQuorum && !hasQuorum && !mayStop) return 'loses the quorum'
     hadQuorum = hasQuorum
+    if (world.machines.some(({ blocked }) => blocked.length > 0)) {
+      const isSound = hasSoundQuorum(world)
+      if (hadSoundQuorum && !isSound && !mayStop) return 'leaves the quorum to a link that works in one direction'
+      hadSoundQuorum = isSound
+    }
     if (hasQuorum && mustBeClosed && !world.etcd.store.auth.isOn) return 'serves clients without authentication'
     if (working && !world.etcd.members.some(({ id }) => id === working.id)) return 'removes a member that works'
     const behind = world.machines.map((machine) => (machine.process && scenario.pausesBehind?.(machine, before)) ?? 0)

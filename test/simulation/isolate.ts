@@ -13,6 +13,7 @@ const standIns = {
   'binaries/get.ts': 'binaries.ts',
   'features/past/read-snapshot.ts': 'read-snapshot.ts',
   'host/connect.ts': 'connect.ts',
+  'observe/network/tls-endpoints.ts': 'wires.ts',
   'observe/parse/host.ts': 'read-host.ts',
   'snapshots/download.ts': 'download.ts',
 }

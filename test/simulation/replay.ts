@@ -2,7 +2,7 @@ import type { Answer } from './answer.ts'
 import type { World } from './model/world.ts'
 import { runCommand } from './run-command.ts'
 import type { Setting } from './scenarios.ts'
-import { indexOf, isCommand, perform, takeStep, withOptions, type Cut } from './steps.ts'
+import { indexOf, isCommand, isFault, perform, takeStep, withOptions, type Cut } from './steps.ts'
 
 /** Takes the steps of a trace. Prints `status` wherever the user would read it, and the output of each command. */
 export async function replay(setting: Setting, trace: readonly string[]): Promise<void> {
@@ -18,8 +18,7 @@ export async function replay(setting: Setting, trace: readonly string[]): Promis
         console.log(`  @${index + 1} ${after}`)
     } else if (isWholeCommand(step)) readsStatus &&= (await print(world, step)) === 0
     world = await takeStep(setting, world, step)
-    if (!readsStatus || /^(stop|wipe|reinstall|kill|unplug|boot|forget|damage) node/.test(trace[place + 1] ?? ''))
-      continue
+    if (!readsStatus || isFault(trace[place + 1] ?? '')) continue
     console.log('\n$ status')
     await print(world, 'status')
   }

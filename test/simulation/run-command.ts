@@ -47,6 +47,7 @@ export async function runCommand(
   scene = {
     world,
     endsCluster: endsCluster(before, args.join(' ')),
+    chosenData: /--from (node\d)/.exec(args.join(' '))?.[1],
     onHarm: (message) => harms.add(message),
     onSettled: () => {
       const harm = harmIn?.(world)

@@ -12,6 +12,8 @@ export interface Scenario {
   commands: string[]
   /** Each of these traces follows each cut. At first, node1 is the leader. */
   faults: string[]
+  /** After each fault, the user also tries each of these traces, although nothing advises it. */
+  attempts?: string[]
   /** The command may leave no record: the user repeats it when the cluster is healthy. */
   isRepeated?: true
   /** The snapshot on the controller whose data the operation restores. */
@@ -41,6 +43,23 @@ const ca = ['rotate-certs --ca', 'rotate-certs --ca --continue', 'rotate-certs -
 const lossOfQuorum = ['stop node1', 'put newest', 'kill node3', 'kill node4', 'kill node5']
 const reinstalledInUpgrade = ['upgrade 3.7.5 @upgrade-member.sh', 'reinstall node3']
 const backup = ['put saved', 'snapshot save backup.db', 'put unsaved']
+/** The commands that stop, remove or start members. node1 leads, and the faults concern node2 or node3. */
+const onMembers = [
+  ...['node1', 'node2'].flatMap((node) =>
+    ['stop --on', 'restart --on', 'member remove', 'member replace'].map((command) => `${command} ${node}`),
+  ),
+  'exec --rolling --on node1 -- true',
+  'exec --rolling -- true',
+  'start',
+  'start --on node3',
+  'restart',
+  'restart --on node3',
+  'member remove node3',
+  'up',
+  'tune; up',
+  'upgrade 3.7.5',
+]
+const withTls = ['rotate-certs --ca', 'tls isolate-peers', 'change-ip --map 10.0.0.1=10.0.1.1']
 
 export const scenarios: Record<string, Scenario> = {
   upgrade: { ...cluster({ version: '3.6.18' }), commands: ['upgrade 3.7.5'], faults: inRollingChange },
@@ -250,6 +269,49 @@ export const scenarios: Record<string, Scenario> = {
     ...cluster({ nodes: 1, tls: 'off' }, 'put first'),
     commands: ['up'],
     faults: ['add-voter node1', 'add-voter node1; stop node1', 'restore-all node1'],
+  },
+  'links-of-three': {
+    ...cluster({ hasSecondAddresses: true }),
+    commands: ['up'],
+    faults: [
+      'cut node2 node3',
+      'cut node1 node3',
+      'block node2 node3',
+      'block node3 node1',
+      'cut node2 node3; stop node1',
+      'cut node2 node3; stop node3',
+      'cut node1 node3; wipe node2',
+    ],
+    attempts: [...onMembers, ...withTls],
+  },
+  'links-of-five': {
+    ...cluster({ nodes: 5, tls: 'off' }),
+    commands: ['up'],
+    faults: [
+      'cut node2 node3',
+      'cut node2 node3; cut node4 node5; stop node4',
+      // Only node1 reaches a majority.
+      'kill node5; cut node2 node3; cut node2 node4; cut node3 node4',
+      'stop node5; block node2 node3; block node3 node4; block node4 node2',
+    ],
+    attempts: [...onMembers, 'tls enable'],
+  },
+  'foreign-of-three': {
+    ...cluster({ hasSecondAddresses: true }),
+    commands: ['up'],
+    faults: [
+      'force-apart node3',
+      'force-apart node3; stop node2',
+      'force-apart node3; stop node2; stop node1',
+      'force-apart node3; kill node1',
+    ],
+    attempts: [...onMembers, ...withTls, 'exec --rolling --on node3 -- true', 'recover --gone node1'],
+  },
+  'foreign-of-five': {
+    ...cluster({ nodes: 5, tls: 'off' }),
+    commands: ['up'],
+    faults: ['force-apart node3', 'force-apart node3; stop node2', 'force-apart node3; force-apart node2'],
+    attempts: [...onMembers, 'tls enable'],
   },
   'no-operation': {
     ...cluster({ nodes: 5 }),

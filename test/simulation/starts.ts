@@ -3,13 +3,15 @@ import { hash } from 'node:crypto'
 import type { World } from './model/world.ts'
 import type { Setting } from './scenarios.ts'
 import { stateKey } from './state-key.ts'
-import { perform, withFault, type Cut } from './steps.ts'
+import { isFault, perform, withFault, type Cut } from './steps.ts'
 import { localRecord } from './user.ts'
 
 /** A state in which the user begins to follow advice, and the steps that lead to it. */
 export interface Start {
   world: World
   trace: string[]
+  /** The steps that the user takes first, without any advice. */
+  attempt?: string
 }
 
 /** `sample`: a few states. `wide`: each fault on each node at each cut. */
@@ -31,8 +33,11 @@ export async function startsOf(setting: Setting, scope: Scope): Promise<{ end: W
       return { world: steps.reduce(withFault, world), trace: [...trace, ...steps] }
     })
   })
-  const starts = scope.kind === 'sample' ? shuffled(all, scope.seed).slice(0, sampleSize) : all
-  const equal = Map.groupBy(starts, ({ world }) => stateKey(world))
+  const { attempts = [] } = setting.scenario
+  const disturbed = all.filter(({ trace }) => isFault(trace.at(-1) ?? ''))
+  const tried = [...all, ...disturbed.flatMap((start) => attempts.map((attempt): Start => ({ ...start, attempt })))]
+  const starts: Start[] = scope.kind === 'sample' ? shuffled(tried, scope.seed).slice(0, sampleSize) : tried
+  const equal = Map.groupBy(starts, ({ world, attempt }) => `${stateKey(world)} ${attempt}`)
   return { end, starts: [...equal.values()].flatMap((each) => each.slice(0, 1)) }
 }
 
@@ -64,6 +69,9 @@ function phaseOf(world: World | undefined): string {
 }
 
 function shuffled(starts: readonly Start[], seed: number): Start[] {
-  const ranked = starts.map((start) => ({ start, rank: hash('sha1', `${seed} ${start.trace.join()}`) }))
+  const ranked = starts.map((start) => ({
+    start,
+    rank: hash('sha1', `${seed} ${start.trace.join()}${start.attempt ?? ''}`),
+  }))
   return ranked.toSorted((a, b) => (a.rank < b.rank ? -1 : 1)).map(({ start }) => start)
 }

@@ -6,20 +6,22 @@ import { faults, strike, type Fault } from './model/faults.ts'
 import { asFoundCluster } from './model/found-cluster.ts'
 import { settle, unwatched } from './model/service.ts'
 import type { Store } from './model/store.ts'
-import { copyOf, machineOf, type World } from './model/world.ts'
+import { copyOf, inventoryOf, machineOf, type World } from './model/world.ts'
 import { runCommand } from './run-command.ts'
 import { nodeLine, type Scenario, type Setting } from './scenarios.ts'
 import { stateKey } from './state-key.ts'
-import { decide } from './user.ts'
+import { decide, localRecord } from './user.ts'
 
 // A trace is a list of steps, each one of these:
 //   upgrade 3.7.5      a command
 //   upgrade 3.7.5 @5   a command that is killed at its fifth cut; with @NAME.sh, after the first run of that script
 //   kill node3         a fault
+//   cut node2 node3    a fault of a link
 //   put KEY            an act of clients
 //   disown             the cluster looks as if a person had set it up
 //   enter node5        the user enters a node in the inventory
 //   set-version 3.6.18 the user edits the inventory's release
+//   tune               the user edits a setting, for which each member must restart
 
 export interface Outcome {
   answer: Answer
@@ -53,16 +55,22 @@ export async function setUp(scenario: Scenario): Promise<Setting> {
 /** Whether the step is a command of etcd-deploy. */
 export function isCommand(step: string): boolean {
   const [word = ''] = step.split(' ')
-  return ![...Object.keys({ ...faults, ...clientActs }), 'disown', 'enter', 'set-version'].includes(word)
+  return !isFault(step) && ![...Object.keys(clientActs), 'disown', 'enter', 'set-version', 'tune'].includes(word)
+}
+
+/** `stop node1` is a fault, and `stop --on node1` a command. */
+export function isFault(step: string): boolean {
+  return Object.hasOwn(faults, /^(\S+) node\d/.exec(step)?.[1] ?? '')
 }
 
 export async function takeStep(setting: Setting, world: World, step: string, mustWork = false): Promise<World> {
   const [word = '', node = ''] = step.split(' ')
-  if (Object.hasOwn(faults, word)) return withFault(world, step)
+  if (isFault(step)) return withFault(world, step)
   const act = clientActs[word]
   if (act !== undefined) return withStore(world, act(world, node))
   if (word === 'disown') return asFoundCluster(world)
   if (word === 'enter') return withEdit(world, /(?= {2}\},\n\}\n$)/, nodeLine(node))
+  if (word === 'tune') return withEdit(world, /(?= {2}nodes: )/, "  settings: { 'snapshot-count': 20000 },\n")
   if (word === 'set-version')
     return withEdit({ ...world, user: { ...world.user, hasGivenUp: true } }, /(?<=version: ')[^']+/, node)
   const [command = '', cut] = step.split(' @')
@@ -92,16 +100,22 @@ export async function perform(setting: Setting, before: World, command: string, 
   const lockedOut = lockedOutNodes(world).filter((node) => !lockedOutNodes(start).includes(node))
   if (answer.exitCode === 0) harms.push(...lockedOut.map((node) => `leaves etcdctl on ${node} without a login`))
   readPauses(world, answer)
-  if (answer.exitCode === 3 && membersIn(world) !== membersIn(start))
-    harms.push(`is refused after a change: ${answer.message}`)
+  if (answer.exitCode === 3 && isChanged(start, world)) harms.push(`is refused after a change: ${answer.message}`)
   // A refused command has decided nothing.
   if (answer.exitCode === 3) Object.assign(world.user, { ...before.user, pausesRead: world.user.pausesRead })
   return { answer, world, harms }
 }
 
-/** The member list, and what each host runs, with which data and settings. */
-function membersIn({ etcd, machines }: World): string {
+export function isChanged(before: World, after: World): boolean {
+  return essenceOf(before) !== essenceOf(after)
+}
+
+/** The inventory, the operation, the member list, and what each host runs, with which data and settings. */
+function essenceOf(world: World): string {
+  const { etcd, machines } = world
   return JSON.stringify([
+    inventoryOf(world),
+    localRecord(world)?.finish,
     etcd.members,
     machines.map(({ process, data, files }) => [process?.pid, data?.memberId, files.get('/etc/etcd/etcd.env')?.sha256]),
   ])
@@ -122,11 +136,11 @@ export function withOptions(command: string, ...options: string[]): string[] {
 }
 
 export function withFault(before: World, step: string): World {
-  const [fault, node = ''] = step.split(' ') as [Fault, string?]
+  const [fault, node = '', other] = step.split(' ') as [Fault, string?, string?]
   const world = copyOf(before)
   const machine = machineOf(world, node)
   if (machine === undefined) throw new Error(`there is no host of ${node}`)
-  strike(world, fault, machine)
+  strike(world, fault, machine, other === undefined ? undefined : machineOf(world, other))
   return world
 }
 

@@ -1,6 +1,7 @@
 import type { Answer } from './answer.ts'
 import { isMajorityLost, machineRunning, voters, votersWithData } from './model/etcd.ts'
 import { textOf } from './model/files.ts'
+import { blockedMachine, isBlocked } from './model/links.ts'
 import {
   inventoryNodes,
   inventoryOf,
@@ -26,7 +27,27 @@ export function choicesIn(world: World, advice: readonly string[]): Choice[] {
   const choices = advice.flatMap((command) => judge(world, command) ?? [])
   // Of the hosts that may be forgotten, the first stands for all.
   const [, ...alike] = choices.filter(({ command }) => command.startsWith('member remove 10.'))
-  return choices.filter((choice) => !alike.includes(choice)).toSorted((a, b) => Number(b.mustWork) - Number(a.mustWork))
+  const considered = choices.filter((choice) => !alike.includes(choice))
+  return withNetwork(world, considered).toSorted((a, b) => Number(b.mustWork) - Number(a.mustWork))
+}
+
+/** While a link is down, only a start must work. The user repairs the network, but may try other advice first. */
+function withNetwork(world: World, choices: Choice[]): Choice[] {
+  const blocked = blockedMachine(world)
+  if (blocked === undefined) return choices
+  const canJoin = (node: string): boolean => !isCutOff(world, node)
+  const mustStart = (command: string): boolean => command.startsWith('start') && inventoryNodes(world).every(canJoin)
+  return [
+    ...choices.map(({ command, mustWork }) => ({ command, mustWork: mustWork && mustStart(command) })),
+    { command: `mend ${blocked.node}`, mustWork: true },
+  ]
+}
+
+/** Whether the node's member is stopped, and one of its own links is down. */
+function isCutOff(world: World, node: string): boolean {
+  const own = machineOf(world, node)
+  if (own === undefined || own.process !== undefined) return false
+  return world.machines.some((other) => isBlocked(own, other) || isBlocked(other, own))
 }
 
 /** Two members cannot restart without downtime. A user who has removed the third one accepts that. */
@@ -196,7 +217,7 @@ function givesUp(world: World, command: string): boolean {
 
 function isDamaged(world: World, node: string): boolean {
   const { hash = 1, madeByHand } = machineOf(world, node)?.data ?? {}
-  return hash !== 1 || madeByHand === 'alone'
+  return hash !== 1 || madeByHand === 'alone' || madeByHand === 'forced'
 }
 
 function lacksData(world: World, node: string): boolean {

@@ -1,14 +1,15 @@
-import { addMember, enableDowngrade, memberOn } from './etcd.ts'
+import { addMember, enableDowngrade, memberOn, storedList, unlist as unlistIds } from './etcd.ts'
 import { textOf, writeFile } from './files.ts'
 import type { Scene } from './service.ts'
-import type { Machine, World } from './world.ts'
+import type { Data, Etcd, Machine, World } from './world.ts'
 
 /** What etcd's own tools do to the member of a host, or to the member list. */
 export const byHand = {
   /** `etcdutl snapshot restore` on one host, whose member then is a cluster of its own. */
   'restore-one'({ data }: Machine): void {
-    if (data !== undefined)
-      Object.assign(data, { clusterId: restoredId, memberId: '8e9e05c52164694d', madeByHand: 'alone' })
+    const own = { id: '8e9e05c52164694d', name: 'default', peerUrl: 'http://localhost:2380', isLearner: false }
+    const list = { members: [own], removed: [] }
+    Object.assign(data ?? {}, { clusterId: restoredId, memberId: own.id, madeByHand: 'alone', list })
   },
   /** The same on all hosts, with their member list. */
   'restore-all'(_: Machine, { world }: Scene): void {
@@ -17,15 +18,24 @@ export const byHand = {
       if (data !== undefined) Object.assign(data, { clusterId: restoredId, madeByHand: 'cluster' })
   },
   /** `--force-new-cluster`. The others exit when this member tells them that they are removed. */
-  'force-new'({ data }: Machine, { world: { etcd } }: Scene): void {
-    if (data === undefined) return
-    etcd.members = etcd.members.filter(({ id }) => id === data.memberId)
-    data.madeByHand = 'cluster'
+  'force-new': ({ data }: Machine, { world }: Scene): void => data && endOthers(world, data),
+  /** The same while the member is cut off. It is stopped before the others hear of it. */
+  'force-apart'(machine: Machine, { world }: Scene): void {
+    const { data } = machine
+    Object.assign(machine, { process: undefined, crash: undefined })
+    if (data?.list === undefined) return
+    const etcd = {
+      ...world.etcd,
+      ...data.list,
+      members: data.list.members.map((each) => ({ ...each, clientUrls: [] })),
+    }
+    keepOnly(etcd, data.memberId)
+    Object.assign(data, { madeByHand: 'forced', list: storedList(etcd) })
   },
   /** `etcdctl member add` with an address at which no member starts. */
   'add-voter'(machine: Machine, { world }: Scene): void {
     addMember(world, machine, unusedUrl, false)
-    if (machine.data !== undefined) machine.data.members = structuredClone(world.etcd.members)
+    for (const each of world.machines) if (each.data && memberOn(world, each)) each.data.list = storedList(world.etcd)
   },
   'add-learner'(machine: Machine, { world }: Scene): void {
     addMember(world, machine, unusedUrl, true)
@@ -77,8 +87,20 @@ export function worldOf(world: World, machine: Machine): World {
   return { ...world, etcd: { ...world.etcd, id: data.clusterId, members, leader: data.memberId, store: data.store } }
 }
 
+/** A member that has removed the others tells them so, and its data becomes that of the cluster. */
+export function endOthers({ etcd }: World, data: Data): void {
+  keepOnly(etcd, data.memberId)
+  etcd.store = data.store
+  data.madeByHand = 'cluster'
+}
+
+function keepOnly(etcd: Etcd, own: string): void {
+  const others = etcd.members.map(({ id }) => id).filter((id) => id !== own)
+  unlistIds(etcd, others)
+}
+
 function unlist({ data }: Machine, { world: { etcd } }: Scene): void {
-  etcd.members = etcd.members.filter(({ id }) => id !== data?.memberId)
+  unlistIds(etcd, [data?.memberId ?? ''])
 }
 
 const database = '/var/lib/etcd/member/snap/db'

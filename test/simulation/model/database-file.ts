@@ -4,15 +4,15 @@ import { Database } from '#etcd/snapshot/bbolt.ts'
 import { bucketsOf, keyOf, mainRevision } from '#etcd/snapshot/snapshot-contents.ts'
 import { databaseFile, keyValue, revisionKey, type WrittenBucket } from '../../unit/etcd/bbolt-file.ts'
 import { largeBytes, type Store } from './store.ts'
-import type { Data, Member } from './world.ts'
+import type { Data, StoredList } from './world.ts'
 
 // Commands read and patch databases themselves, so a store leaves a host as a real file of bbolt.
 
 const files = new Map<string, Buffer>()
 
-export function fileOf({ store, format, members = [] }: Pick<Data, 'store' | 'format' | 'members'>): Buffer {
-  const key = JSON.stringify([store, format, members])
-  const file = files.get(key) ?? write(store, format, members)
+export function fileOf({ store, format, list }: Pick<Data, 'store' | 'format' | 'list'>): Buffer {
+  const key = JSON.stringify([store, format, list])
+  const file = files.get(key) ?? write(store, format, list ?? { members: [], removed: [] })
   files.set(key, file)
   return file
 }
@@ -42,7 +42,14 @@ export function patched(file: Buffer, patch: { head: Uint8Array; tail: Uint8Arra
   return result
 }
 
-function write({ keys, revision, liveBytes, alarms, auth }: Store, format: string, members: readonly Member[]): Buffer {
+function write(
+  { keys, revision, liveBytes, alarms, auth }: Store,
+  format: string,
+  { members, removed }: StoredList,
+): Buffer {
+  // Each write, addition and removal is an entry of the raft log.
+  const index = Buffer.alloc(8)
+  index.writeBigUInt64BE(BigInt(revision + members.length + 2 * removed.length))
   const nothing = Buffer.alloc(0)
   const writes: WrittenBucket['items'] = keys.map((key, index) => [revisionKey(index + 2), keyValue(key)])
   const buckets: Record<string, WrittenBucket['items']> = {
@@ -56,11 +63,12 @@ function write({ keys, revision, liveBytes, alarms, auth }: Store, format: strin
     lease: [],
     members: members
       .toSorted((a, b) => (a.id < b.id ? -1 : 1))
-      .map(({ id, name, peerUrl }) => [
+      .map(({ id, name, peerUrl, isLearner }) => [
         Buffer.from(id),
-        Buffer.from(`{"id":${BigInt(`0x${id}`)},"peerURLs":["${peerUrl}"],"name":"${name}"}`),
+        Buffer.from(`{"id":${BigInt(`0x${id}`)},"peerURLs":["${peerUrl}"],"isLearner":${isLearner},"name":"${name}"}`),
       ]),
-    meta: [],
+    members_removed: removed.toSorted().map((id) => [Buffer.from(id), Buffer.from('removed')]),
+    meta: [[Buffer.from('consistent_index'), index]],
     // etcd has no such bucket. It gives the file its size.
     values: [[Buffer.from('all'), Buffer.alloc(Math.min(liveBytes, largeBytes))]],
   }

@@ -2,7 +2,8 @@ import { hash } from 'node:crypto'
 
 import { certificatesIn, isTrusted } from './certificates.ts'
 import { textOf } from './files.ts'
-import { machineAt, type Machine, type Member, type World } from './world.ts'
+import { isBlocked } from './links.ts'
+import { machineAt, type Etcd, type Machine, type Member, type StoredList, type World } from './world.ts'
 
 // etcd's rules for quorum, membership and versions. They follow etcd's source, and share no code with src/.
 
@@ -55,6 +56,7 @@ export function peerAt(world: World, from: Machine, url: string): Machine | unde
   const redirect = from.redirects.find((rule) => rule.startsWith(`${hostname} ${port} `))?.split(' ')
   const [address = hostname, listenPort = port] = redirect?.slice(2) ?? []
   const to = machineAt(world, address)
+  if (to !== undefined && isBlocked(from, to)) return
   const listens = to?.process?.environment['ETCD_LISTEN_PEER_URLS']?.split(',') ?? []
   if (!listens.some((each) => [address, '0.0.0.0'].some((at) => each === `${protocol}//${at}:${listenPort}`))) return
   return to && (protocol === 'http:' || shakesHands(from, to, hostname)) ? to : undefined
@@ -70,6 +72,18 @@ export function elect(world: World): void {
   })
   etcd.leader = (candidates.find(({ id }) => id === etcd.leader) ?? candidates[0])?.id
   if (etcd.leader !== undefined) decideVersion(world)
+}
+
+/**
+ * Whether a voter reaches a majority in both directions. etcd can do with one direction, but only while the
+ * connections of the other side last. `without`: the members that count as stopped.
+ */
+export function hasSoundQuorum(world: World, without: readonly Member[] = []): boolean {
+  const all = voters(world)
+  const running = all.flatMap((member) => (without.includes(member) ? [] : (machineRunning(world, member) ?? [])))
+  const isSound = (one: Machine, other: Machine): boolean =>
+    !isBlocked(one, other) && !isBlocked(other, one) && areLinked(world, one, other)
+  return running.some((one) => running.filter((other) => isSound(one, other)).length >= quorumOf(all.length))
 }
 
 /** Each of these functions returns etcd's error, or undefined if it has made the change. */
@@ -89,7 +103,16 @@ export function removeMember(world: World, through: Machine, member: Member): st
   const all = voters(world)
   const connected = linkedTo(world, through, all)
   if (connected.includes(member) && connected.length - 1 < quorumOf(all.length - 1)) return 'unhealthy cluster'
-  world.etcd.members = world.etcd.members.filter((each) => each !== member)
+  unlist(world.etcd, [member.id])
+}
+
+export function unlist(etcd: Etcd, ids: readonly string[]): void {
+  etcd.removed = [...etcd.removed, ...etcd.members.map(({ id }) => id).filter((id) => ids.includes(id))]
+  etcd.members = etcd.members.filter(({ id }) => !ids.includes(id))
+}
+
+export function storedList({ members, removed }: Pick<Etcd, 'members' | 'removed'>): StoredList {
+  return { members: members.map(({ id, name, peerUrl, isLearner }) => ({ id, name, peerUrl, isLearner })), removed }
 }
 
 export function promoteMember(world: World, member: Member): string | undefined {
@@ -118,7 +141,7 @@ export function minorOf(version = ''): number {
 
 /** Two attempts of a restore may give a member the same ID. */
 function hasDataOf({ etcd }: World, { data, isDead }: Machine, id: string): boolean {
-  return !isDead && data?.memberId === id && data.clusterId === etcd.id
+  return !isDead && data?.memberId === id && data.clusterId === etcd.id && data.madeByHand !== 'forced'
 }
 
 /** The leader changes the version only while it reaches every member. */

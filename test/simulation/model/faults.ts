@@ -1,11 +1,13 @@
 import { byHand } from './by-hand.ts'
 import { remove } from './files.ts'
+import { linkFaults } from './links.ts'
 import { settle, startUnit, unwatched, type Scene } from './service.ts'
 import type { Machine } from './world.ts'
 
 /** What can happen to the host of a member. */
 export const faults = {
   ...byHand,
+  ...linkFaults,
   stop,
   /** The member is stopped, and its data is deleted. */
   wipe(machine: Machine): void {
@@ -48,8 +50,8 @@ export const faults = {
 
 export type Fault = keyof typeof faults
 
-export function strike(world: Scene['world'], fault: Fault, machine: Machine): void {
-  faults[fault](machine, unwatched(world))
+export function strike(world: Scene['world'], fault: Fault, machine: Machine, other?: Machine): void {
+  faults[fault](machine, unwatched(world), other)
   settle(unwatched(world))
 }
 

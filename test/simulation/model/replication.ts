@@ -1,9 +1,9 @@
-import { hasLeader } from './etcd.ts'
+import { hasLeader, storedList } from './etcd.ts'
 import { bytesInUse, withKey } from './store.ts'
 import type { Machine, World } from './world.ts'
 
 /**
- * Gives the cluster's store to each member that has a leader. A client writes one key as soon as a restored cluster
+ * Gives the cluster's store and member list to each member that has a leader. A client writes one key as soon as a restored cluster
  * serves, which a resumed restore must not lose.
  */
 export function replicate(world: World): void {
@@ -13,7 +13,8 @@ export function replicate(world: World): void {
   if (led.length > 0 && etcd.generation > 1 && etcd.store.alarms.length === 0 && !etcd.store.keys.includes(key))
     etcd.store = withKey(etcd.store, key)
   for (const machine of led) grow(world, machine)
-  for (const { data } of led) if (data !== undefined) data.store = etcd.store
+  const list = storedList(etcd)
+  for (const { data } of led) Object.assign(data ?? {}, { store: etcd.store, list })
 }
 
 export function quotaOn({ process }: Machine): number {

@@ -1,6 +1,7 @@
 import { dirname } from 'node:path/posix'
 
 import { envValues } from '#etcd/settings/env-file.ts'
+import { endOthers } from './by-hand.ts'
 import { elect, hasLeader, machineRunning, mayJoin, memberOn, minorOf, peerAt } from './etcd.ts'
 import { makeDirectory, releaseOf, textOf, writeFile } from './files.ts'
 import { enterNewCluster, foundingData } from './new-cluster.ts'
@@ -13,6 +14,8 @@ export interface Scene {
   world: World
   /** The user has asked this command to end the present cluster. */
   endsCluster?: boolean
+  /** The node with whose data the user wants to continue. */
+  chosenData?: string | undefined
   /** Reports an act that no command may commit. */
   onHarm(message: string): void
   /** Called after each start, stop and change of the member list. */
@@ -89,6 +92,12 @@ function launch(scene: Scene, machine: Machine, unit: string, added?: Process['e
   if (minorOf(release) < minorOf(data.format))
     return `cluster cannot be downgraded (current version: ${release} is lower than determined cluster version: ${data.format})`
   if (machine.data === undefined) writeData(machine, environment['ETCD_DATA_DIR'] ?? '')
+  if (data.madeByHand === 'forced') {
+    if (scene.chosenData !== machine.node) scene.onHarm('starts a member with foreign data')
+    if (data.clusterId === scene.world.etcd.id && scene.world.etcd.members.some(({ id }) => id === data.memberId))
+      endOthers(scene.world, data)
+    else data.madeByHand = 'alone'
+  }
   enterNewCluster(scene, data)
   Object.assign(machine, { process, data })
 }

@@ -29,6 +29,8 @@ export interface Machine {
   renamed: Readonly<Record<string, Pick<Data, 'clusterId' | 'memberId' | 'format' | 'store'>>>
   /** The rules of `change-ip`, each as `OLD PORT NEW PORT`. */
   redirects: string[]
+  /** The first address of each host to which it cannot connect. */
+  blocked: readonly string[]
 }
 
 export interface HostFile {
@@ -68,12 +70,21 @@ export interface Data {
   store: Store
   /** The size of the database with its free pages. */
   fileBytes: number
-  /** etcd's tools have made a new cluster of this data. `alone`: it runs beside the cluster of the world. */
-  madeByHand?: 'alone' | 'cluster'
-  /** The member list in the database. Only a change by hand sets it. */
-  members?: readonly Member[]
+  /**
+   * etcd's tools have made a new cluster of this data. `alone`: it runs beside the cluster of the world. `forced`: it
+   * has the IDs of that cluster, and has removed all other members, which do not know that yet.
+   */
+  madeByHand?: 'alone' | 'forced' | 'cluster'
+  /** The cluster's member list when this member last had a leader. */
+  list?: StoredList
   /** The members of a new cluster, until the first start with this data. */
   founders?: readonly Pick<Member, 'id' | 'name' | 'peerUrl'>[] | undefined
+}
+
+/** The buckets `members` and `members_removed` of a database. */
+export interface StoredList {
+  readonly members: readonly Omit<Member, 'clientUrls'>[]
+  readonly removed: readonly string[]
 }
 
 /** What raft has agreed on in the newest cluster. A member that has a leader is never behind. */
@@ -81,6 +92,8 @@ export interface Etcd {
   /** Empty before the bootstrap. */
   id: string
   members: Member[]
+  /** The IDs of the removed members. */
+  removed: readonly string[]
   /** How many members were ever added. */
   added: number
   leader: string | undefined
@@ -139,6 +152,7 @@ export function noCluster(): Etcd {
   return {
     id: '',
     members: [],
+    removed: [],
     added: 0,
     leader: undefined,
     version: '',
@@ -206,5 +220,6 @@ function newMachine(node: string | undefined, address: string): Machine {
     data: undefined,
     renamed: {},
     redirects: [],
+    blocked: [],
   }
 }

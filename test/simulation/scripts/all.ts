@@ -5,6 +5,7 @@ import { linesOf, type Model, type Models } from './call.ts'
 import { readingDatabases } from './databases.ts'
 import { changingFiles } from './host-files.ts'
 import { changingMembers } from './membership.ts'
+import { readPeers } from './peers.ts'
 import { readHost } from './read-host.ts'
 import { restoring } from './restore.ts'
 import { reclaiming } from './space.ts'
@@ -23,7 +24,6 @@ const constantOutputs: Record<string, string> = {
   'features/upgrade/find-v2-keys.sh': '',
   'observe/clients/read-clients.sh': 'sockets\n',
   'observe/network/read-rejections.sh': '',
-  'observe/probe/peers.sh': '',
   'session/kv/read-access.sh': 'url http://127.0.0.1:2379\n',
   'session/read-lock-holder.sh': '',
   "grep -h ' 0A ' /proc/net/tcp /proc/net/tcp6 2>/dev/null || :": '',
@@ -32,6 +32,7 @@ const constantOutputs: Record<string, string> = {
 }
 
 const models: Models = {
+  'observe/probe/peers.sh': readPeers,
   'observe/probe/read-host.sh': readHost,
   'features/status/read-journal.sh': ({ machine }) => linesOf([machine.crash?.message]),
   ...adopting,

@@ -1,5 +1,6 @@
 import { worldOf } from '../model/by-hand.ts'
 import { canDial, hasLeader, memberOn, minorOf, serves } from '../model/etcd.ts'
+import { isBlocked } from '../model/links.ts'
 import { bytesInUse, emptyStore } from '../model/store.ts'
 import { machineAt, type Machine, type World } from '../model/world.ts'
 import { linesOf, noAnswer, takeAccess, type Call, type Models } from './call.ts'
@@ -16,7 +17,9 @@ export const askingEtcd: Models = {
     const ofOthers = args.flatMap((url, index) => {
       const other = machineAt(world, new URL(url).hostname)
       const listens =
-        other?.process?.isReady === true && other.process.environment['ETCD_LISTEN_CLIENT_URLS']?.includes(url)
+        other?.process?.isReady === true &&
+        !isBlocked(machine, other) &&
+        other.process.environment['ETCD_LISTEN_CLIENT_URLS']?.includes(url)
       if (other === undefined || listens !== true) return [`health-${index} ${url} is unhealthy: ${noAnswer}`]
       const health = serves(world, other) ? 'healthy' : 'unhealthy'
       return [`health-${index} ${url} is ${health}: `, `status-${index} ${statusJson(world, other)}`]
@@ -90,9 +93,12 @@ function readEtcd(call: Call): string {
     ...answer('members', hasQuorum, () => membersJson(world, machine)),
     ...answer('status', isAsked, () => statusJson(world, machine)),
     isAsked && error !== undefined && !hasLeader(world, machine) && 'watch watch was canceled (etcdserver: no leader)',
-    ...peers.map((other) => {
+    // etcd opens two streams to each peer.
+    ...peers.flatMap((other) => {
       const { hostname, port } = new URL(memberOn(world, other)?.peerUrl ?? '')
-      return `connected ${socket(machine.addresses[0], 40_000)} ${socket(hostname, Number(port))} 01`
+      return [40_000, 40_001].map(
+        (own) => `connected ${socket(machine.addresses[0], own)} ${socket(hostname, Number(port))} 01`,
+      )
     }),
   ])
 }

@@ -14,8 +14,8 @@ export const readingDatabases: Models = {
     return path && `${inodeOf(machine, path)} ${bytesAt(machine, path).length} ${path}\n`
   },
   'features/recovery/on-hosts/examine-database.sh': (call) => {
-    const file = unusedDatabase(call)
-    return `${JSON.stringify({ hash: crc32(file), revision: storeIn(file).revision })}\n`
+    const store = storeIn(unusedDatabase(call))
+    return `${JSON.stringify({ hash: crc32(JSON.stringify(store)), revision: store.revision })}\n`
   },
   'features/recovery/restore/read-database-start.sh': ({ machine, args: [path, length] }) => {
     const file = bytesAt(machine, path)

@@ -1,5 +1,6 @@
 import { addMember, hasLeader, memberOn, promoteMember, removeMember } from '../model/etcd.ts'
 import { makeDirectory, remove } from '../model/files.ts'
+import { isBlocked } from '../model/links.ts'
 import { settle, startUnit, stopUnit } from '../model/service.ts'
 import type { Member } from '../model/world.ts'
 import { linesOf, needQuorum, ScriptFailure, takeAccess, type Call, type Models } from './call.ts'
@@ -23,7 +24,8 @@ export const changingMembers: Models = {
       .split(' ')
       .map((url) => world.machines.find((each) => memberOn(world, each)?.clientUrls.includes(url)))
     const [member, through] = [memberWith(call, id), others.at(-1)]
-    if (!member || !through || !others.every((other) => other && hasLeader(world, other))) return
+    if (!member || !through || !others.every((other) => other && !isBlocked(machine, other) && hasLeader(world, other)))
+      return
     handOver(call, transferee)
     stopUnit(call, machine, service)
     if (removeMember(world, through, member) === undefined) settle(call)
