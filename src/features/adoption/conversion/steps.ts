@@ -5,16 +5,40 @@ import { dataDirectories } from '#desired/data-directories.ts'
 import { textFile, type DesiredFile } from '#desired/file.ts'
 import { startFiles, type DesiredState, type EtcdChange, type EtcdStep } from '#desired/state.ts'
 import { starterText, type Starter } from '#etcd/found-member.ts'
-import type { Cluster, Node } from '#inventory/model.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { peerUrl } from '#inventory/network/urls.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { withHost, type ReachedHost } from '#observe/state.ts'
+import { hasWholeMember } from '#observe/data/member-data.ts'
+import { reached, withHost, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import { restartStep } from '#steps/rolling-restart.ts'
+import { start } from '#steps/start.ts'
 import { readAdopted, type Adopted } from '../adopted.ts'
 import { checksFile, differencesIn, waysOut } from './outside-view.ts'
 
-/** Lets members that another tool has set up run as units of etcd-deploy: one at a time, the leader last. */
-export const convertMembers: EtcdStep = restartStep({
+/**
+ * Lets members that another tool has set up run as units of etcd-deploy: one at a time, the leader last. A converted
+ * member that has stopped since is started before a running one is taken down, as the quorum needs it.
+ */
+export const convertMembers: EtcdStep = {
+  name: 'conversion',
+  next: (desired, observed) => {
+    const changes = conversion.next(desired, observed)
+    const [first] = changes
+    const next = first && reached(observed, first.host)
+    if (next === undefined || (next.process ?? next.found) === undefined) return changes
+    const starts = start.next(desired, observed).filter(({ host }) => isStoppedSince(desired, host, observed))
+    return starts.length > 0 ? starts : changes
+  },
+}
+
+function isStoppedSince({ cluster, on: targets }: DesiredState, host: NodeName, observed: ObservedState): boolean {
+  const on = reached(observed, host)
+  if (on === undefined || targets?.has(host) === false || (on.process ?? on.found) !== undefined) return false
+  const isConverted = on.unit.loaded && !on.files.has(layoutOf(cluster).adopting)
+  return isConverted && hasWholeMember(clusterOn(cluster, host), on)
+}
+
+const conversion = restartStep({
   name: 'conversion',
   replaces: startFiles,
   reasonFor: (_, on, desired) => {
