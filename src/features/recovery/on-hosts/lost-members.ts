@@ -1,9 +1,12 @@
 import { suggest, words } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { refusal, type Problem } from '#engine/problem.ts'
+import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { membersWithoutQuorum, type KnownMember } from '#observe/data/known-members.ts'
 import { lacksData } from '#observe/data/member-data.ts'
+import type { ObserveContext } from '#observe/hosts.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { ClusterRecords } from '#pki/cluster-records.ts'
@@ -45,6 +48,32 @@ export function lostMembers(
     const hadData = members.includes(name) || on.files.has(layoutOf(cluster).wasReady)
     return hadData && lacksData(clusterOn(cluster, name), on)
   })
+}
+
+/**
+ * Like `lostMembers`, but returns none if stopped members can bring the quorum back. Only their databases show whether
+ * the lost hosts had a vote already.
+ */
+export async function lostWithQuorum(
+  context: ObserveContext,
+  recorded: Pick<Restoration, 'clusterId' | 'onHost' | 'gone'>,
+  store: Store,
+  observed: ObservedState,
+): Promise<NodeName[]> {
+  const lost = lostMembers(context.cluster, recorded, store, observed)
+  if (lost.length === 0) return []
+  const members = await membersWithoutQuorum(context, observed)
+  return canRegainQuorum(members ?? [], lost, observed) ? [] : lost
+}
+
+function canRegainQuorum(members: readonly KnownMember[], lost: readonly NodeName[], observed: ObservedState): boolean {
+  const voters = members.filter(({ isLearner }) => !isLearner)
+  const left = voters.flatMap(({ node, id }) => {
+    const on = node === undefined || lost.includes(node) ? undefined : reached(observed, node)
+    return on !== undefined && (on.etcd?.status ?? on.logIds)?.memberId === id ? [on] : []
+  })
+  // A member that has been started in vain proves the list wrong, or its data damaged.
+  return left.length >= quorumOf(voters.length) && left.some(({ unit }) => unit.active === 'inactive')
 }
 
 /** A second restore of the same data would drop every write since the first. */
