@@ -48,7 +48,7 @@ function during(request: Request): string {
   const inLarge =
     admit(request, { ...recordOf('snapshot restore'), args: { onHost: 'node1' } }, stateOf).does !== 'refuse'
   const restore = inLarge ? 'the restore of a [small database](large-databases.md)' : 'a restore'
-  return `any operation but ${restore}${does('upgrade') === 'end' ? ', and ends all but a CA rotation' : ''}`
+  return `any operation but ${restore}${does('upgrade') === 'end' ? ', and ends all but a CA rotation and `tls enable`' : ''}`
 }
 
 function recordOf(name: string) {

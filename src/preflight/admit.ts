@@ -49,8 +49,8 @@ export function admit(request: Request, record: OperationRecord | undefined, sta
     case 'recover':
       // Only its record knows the data of a restore. But one whose first members have served can lose its quorum, too.
       if (operation.name === 'restore' && !(request.command === 'recover' && operation.throughOneMember)) return refuse
-      // The new cluster matches the inventory, so only a rotation has work left.
-      return suspendRemainder(record, (each) => (each.name === 'rotate-certs --ca' ? each : undefined))
+      // The new cluster matches the inventory, so only the operations that wait for clients have work left.
+      return suspendRemainder(record, (each) => (waitsForClients.includes(each.name) ? each : undefined))
     case 'rotate-certs --if-expiring':
     case 'certs revoke':
     case 'space --reclaim':
@@ -84,6 +84,8 @@ export function admit(request: Request, record: OperationRecord | undefined, sta
 
 /** These change neither members nor addresses, so the certificates in `pki/` fit throughout. */
 const keepsMembers: readonly string[] = ['rotate-certs --ca', 'tls enable', 'upgrade', 'exec --rolling']
+
+const waitsForClients: readonly string[] = ['rotate-certs --ca', 'tls enable']
 
 const refuse: Admission = { does: 'refuse' }
 

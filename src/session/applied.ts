@@ -128,7 +128,9 @@ function withOwnLogin({ name, ssh: { host, port } }: Node, { state, nodes }: Clu
 }
 
 function described(cluster: Described): Described {
-  return Object.fromEntries(keys.map((key) => [key, cluster[key]])) as Described
+  // A stage of `tls enable` is no part of an inventory.
+  const { plain: _, ...tls } = cluster.tls
+  return Object.fromEntries(keys.map((key) => [key, key === 'tls' ? tls : cluster[key]])) as Described
 }
 
 function isSame(one: unknown, other: unknown): boolean {

@@ -102,11 +102,18 @@ const moving = (...nodes: string[]) => recordOf('change-ip', { moves: nodes.map(
 
 test.each<[string, Request, OperationRecord, Kinds, string[]]>([
   [
-    'only a rotation outlasts a recovery',
+    'a rotation outlasts a recovery',
     { command: 'recover' },
     over('member add', over('upgrade', rotation)),
     {},
     ['rotate-certs --ca'],
+  ],
+  [
+    'tls enable outlasts a recovery',
+    { command: 'recover' },
+    over('member add', operations['tls enable']),
+    {},
+    ['tls enable'],
   ],
   ['the only move ends with its member', replace('node3'), moving('node3'), {}, ['rotate-certs --ca']],
   ['an add ends with its node', remove('node4'), over('member add', rotation), {}, ['rotate-certs --ca']],

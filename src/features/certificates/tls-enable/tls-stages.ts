@@ -35,10 +35,16 @@ function isTlsTarget(target: string | undefined): target is TlsTarget {
   return target !== undefined && Object.hasOwn(plain, target)
 }
 
-function withTlsStage(cluster: Cluster, target: TlsTarget): Cluster {
+export function withTlsStage(cluster: Cluster, target: TlsTarget): Cluster {
   const { plain: _, ...tls } = cluster.tls
   const desired = plain[target]
   return { ...cluster, tls: desired === undefined ? tls : { ...tls, plain: desired } }
+}
+
+/** Whether the host's member accepts clients without TLS. Undefined if the host has no settings. */
+export function acceptsHttp(cluster: Cluster, on: ReachedHost): boolean | undefined {
+  const { clients } = listens(cluster, on)
+  return clients.length === 0 ? undefined : !hasOnlyTls(clients)
 }
 
 export interface TlsStage {
