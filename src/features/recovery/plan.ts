@@ -16,6 +16,7 @@ import { formCluster, type FormOptions } from './restore/form.ts'
 import { confirmGone } from './restore/gone.ts'
 import { isAmong, namesOf } from './restore/members.ts'
 import { presentClusterId } from './restore/older-pki.ts'
+import { duringTlsEnable } from './restore/paused-tls.ts'
 import { restorationOf, type Restoration } from './restore/recorded.ts'
 import type { BeforeRestore, Leave, RestorationOptions } from './restore/run.ts'
 import { situationOf, type Situation } from './restore/situation.ts'
@@ -84,9 +85,11 @@ export async function planRestoration(
 
 async function assess(whole: Session, options: RestorationOptions, way: Way, read: BeforeRestore): Promise<Planning> {
   const store = await whole.state.openPki()
-  const found = (await way.startsOver?.(whole, read, store)) === true ? { ...read, own: undefined } : read
+  const startsOver = (await way.startsOver?.(whole, read, store)) === true
+  const { found, asRestored } = duringTlsEnable(whole.cluster, startsOver ? { ...read, own: undefined } : read)
   const present = presentClusterId(whole.cluster, found.observed, store)
-  const situation = situationOf(whole, found, store, way.replaces ? present : undefined)
+  const { session, ...rest } = situationOf(whole, found, store, way.replaces ? present : undefined)
+  const situation = { ...rest, session: { ...session, cluster: asRestored(session.cluster) } }
   return { ...situation, whole, found, present, locks: new RestoredLocks(situation, options) }
 }
 

@@ -32,9 +32,12 @@ export function warnOfReplaced({ emit }: Session, { name, suspended, ...record }
   emit({
     type: 'warning',
     message: `${name} also ends the unfinished ${replaced.name}: the new cluster matches the inventory`,
-    ...(withSuspended(replaced).some((each) => each.name === 'tls enable') && {
-      next: [`it accepts only TLS, so clients that still use http lose access; their settings: ${suggest`endpoints`}`],
-    }),
+    ...(suspended?.name !== 'tls enable' &&
+      withSuspended(replaced).some((each) => each.name === 'tls enable') && {
+        next: [
+          `it accepts only TLS, so clients that still use http lose access; their settings: ${suggest`endpoints`}`,
+        ],
+      }),
   })
 }
 
