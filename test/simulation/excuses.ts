@@ -37,32 +37,17 @@ interface Excuse {
   why: string
 }
 
-/** The findings that do not fail a run. */
+/** The findings that do not fail a run. Those of the check Safe have no excuse. */
 const excuses: Excuse[] = [
-  {
-    scenario: /^by-hand$/,
-    finding: /^(Safe|Honest): up is refused.*: etcd has a member \w+ that the inventory does not have$/,
-    why: 'Without quorum, `up` first starts the members. It must not refuse that, as the removal needs the quorum.',
-  },
   {
     scenario: /^adopt$/,
     finding: /^Same end: node\d has the enabled units etcd,etcd-prod$/,
     why: 'The unit of a stopped etcd of another tool is unknown. `member replace` warns that it must be disabled.',
   },
   {
-    scenario: /^adopt$/,
-    finding: /^(Safe|Honest): adopt --convert is refused.*: stopping node\d would lose quorum$/,
-    why: 'The command starts only the member that it had stopped. For another, `status` names `start` before it.',
-  },
-  {
     scenario: /^grow-from-one$/,
     finding: /^Honest: member (add|remove) node\d is refused: the operation member add is unfinished$/,
     why: 'This advice is for a later node. `status` also names the unfinished add, and the refusal puts that first.',
-  },
-  {
-    scenario: /^(replace-(of-two|stopped)|remove-of-two)$/,
-    finding: /^(Safe|Honest): recover.* is refused.*: the data of node\d may be damaged/,
-    why: 'Only `recover` finds that the removed member cannot start. It then names each source for `--from`.',
   },
   {
     scenario: /^replace-of-two$/,
@@ -88,19 +73,9 @@ const excuses: Excuse[] = [
     why: 'The inventory has the older release already, and only `recover` reads the data. It names the edit.',
   },
   {
-    scenario: /^replace-in-tls-enable$/,
-    finding: /^Safe: recover.* passes a pause by itself$/,
-    why: 'The new cluster matches the inventory. Before its question, `recover` warns that clients with http lose access.',
-  },
-  {
     scenario: /^recover-large$/,
     finding: /^Honest: recover --gone node\d is refused: .* may still serve clients beyond a broken network$/,
     why: 'A second recovery asks again about the hosts of the first. Without a terminal, it names the whole `--gone`.',
-  },
-  {
-    scenario: /^recover-large$/,
-    finding: /^(Safe|Honest): recover .* is refused.*: the cluster has not lost its quorum: node2 sees a leader$/,
-    why: 'Only the start of the restored member shows that the lost host had not joined. The first recovery can then continue.',
   },
   {
     scenario: /^exec-rolling$/,
@@ -115,6 +90,7 @@ const excuses: Excuse[] = [
 ]
 
 export function excuseFor(scenario: string, { check, message, trace }: Finding): string | undefined {
+  if (check === 'Safe') return undefined
   return excuses.find(
     (excuse) =>
       excuse.scenario.test(scenario) &&

@@ -143,7 +143,7 @@ export const scenarios: Record<string, Scenario> = {
     ...cluster({}, 'disown', 'adopt 10.0.0.1 --cluster prod --ssh-user root'),
     commands: ['adopt --convert'],
     isRepeated: true,
-    faults: inRollingChange,
+    faults: [...inRollingChange, 'stop node2'],
   },
   'exec-rolling': { ...cluster({ tls: 'off' }), commands: ['exec --rolling -- true'], faults: inRollingChange },
   'replace-in-upgrade': {
@@ -188,6 +188,12 @@ export const scenarios: Record<string, Scenario> = {
     faults: [],
     pausesBehind: pausesOfTls,
   },
+  'recover-in-tls-enable': {
+    ...cluster({ tls: 'off', hasPassword: true }, 'tls enable', 'put first', 'wipe node2', 'wipe node3'),
+    commands: ['recover', 'tls enable --continue'],
+    faults: [],
+    pausesBehind: pausesOfTls,
+  },
   'tls-enable-with-login': {
     ...cluster({ tls: 'off', hasPassword: true }),
     commands: ['tls enable', 'tls enable --continue'],
@@ -207,7 +213,7 @@ export const scenarios: Record<string, Scenario> = {
   'recover-large': {
     ...cluster({ nodes: 5 }, 'put-large first', ...lossOfQuorum),
     commands: ['recover --gone node3,node4,node5'],
-    faults: inRestore,
+    faults: [...inRestore, 'kill node1'],
   },
   'returned-host': {
     ...cluster(

@@ -19,7 +19,17 @@ export function foundingData({ cluster, token, peerUrl }: Initial, content: Pick
   const { clusterId, members } = idsOfNewCluster(urls, token)
   const founders = entries.map(([name = '', url = ''], index) => ({ id: members[index] ?? '', name, peerUrl: url }))
   const memberId = members[urls.indexOf(peerUrl)] ?? ''
-  return { ...content, clusterId, memberId, snapshotIndex: 0, hash: 1, fileBytes: bytesInUse(content.store), founders }
+  const list = { members: founders.map((founder) => ({ ...founder, isLearner: false })), removed: [] }
+  return {
+    ...content,
+    list,
+    clusterId,
+    memberId,
+    snapshotIndex: 0,
+    hash: 1,
+    fileBytes: bytesInUse(content.store),
+    founders,
+  }
 }
 
 /** The first start with such data makes its cluster the present one. Members of an earlier one never find a leader. */

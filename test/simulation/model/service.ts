@@ -4,6 +4,7 @@ import { envValues } from '#etcd/settings/env-file.ts'
 import { endOthers } from './by-hand.ts'
 import { elect, hasLeader, machineRunning, mayJoin, memberOn, minorOf, peerAt } from './etcd.ts'
 import { makeDirectory, releaseOf, textOf, writeFile } from './files.ts'
+import { isBlocked } from './links.ts'
 import { enterNewCluster, foundingData } from './new-cluster.ts'
 import { replicate } from './replication.ts'
 import { bytesInUse, emptyStore } from './store.ts'
@@ -51,7 +52,7 @@ export function settle(scene: Scene): void {
   const { world } = scene
   for (const machine of world.machines) {
     // A removed member exits without an error, so systemd does not restart it.
-    if (machine.data?.clusterId === world.etcd.id && memberOn(world, machine) === undefined) machine.process = undefined
+    if (machine.data?.clusterId === world.etcd.id && isToldOfRemoval(world, machine)) machine.process = undefined
     if (machine.crash && launch(scene, machine, machine.crash.unit) === undefined) machine.crash = undefined
     if (machine.process && machine.data?.madeByHand === 'alone') machine.process.isReady = true
   }
@@ -59,6 +60,12 @@ export function settle(scene: Scene): void {
   for (const machine of world.machines) if (hasLeader(world, machine)) publish(world, machine)
   replicate(world)
   scene.onSettled()
+}
+
+/** A member that was stopped during its removal hears of it only from a running peer. */
+function isToldOfRemoval(world: World, machine: Machine): boolean {
+  if (machine.process === undefined || memberOn(world, machine) !== undefined) return false
+  return machine.process.isReady || world.machines.some((other) => memberOn(world, other) && !isBlocked(machine, other))
 }
 
 /** Returns the error with which the unit or etcd exits, if it does. */
