@@ -5,6 +5,7 @@ import type { RemovedMember } from '#desired/state.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
 import { refuseStep } from '#etcd/releases/upgrade-rules.ts'
+import { atLeast } from '#etcd/releases/versions.ts'
 import { InventoryMistake } from '#inventory/mistake.ts'
 import type { Cluster, Endpoints, Node, NodeName } from '#inventory/model.ts'
 import { sameEndpoints } from '#inventory/move.ts'
@@ -38,7 +39,10 @@ export function membershipProblems(cluster: Cluster, withRemoved: ObservedState,
   if (unclear.length > 0) return [...versions, ...unclear]
   const elsewhere = wrongHostProblems(cluster, observed, joins)
   if (elsewhere.length > 0) return [...versions, ...elsewhere]
-  if (memberList(observed) === undefined) return [...versions, ...movedBySettings(cluster, observed)]
+  if (memberList(observed) === undefined) {
+    const stored = (joins ?? leaves) === undefined ? unlistedInData(cluster, observed) : []
+    return [...versions, ...movedBySettings(cluster, observed), ...stored]
+  }
   return [
     ...versions,
     // A dead member must be removed first: while a member is down, etcd rejects every add. If several are to be
@@ -124,6 +128,26 @@ function unlisted(cluster: Cluster, observed: ObservedState): Problem[] {
       [...advice, `or, if the member is no longer needed: ${suggest`member remove ${name}`}`],
     )
   })
+}
+
+/**
+ * Without quorum, only the databases show a voter that the inventory lacks. The run would start the members, and be
+ * refused then. One database alone may be outdated, as may all those of older releases.
+ */
+function unlistedInData(cluster: Cluster, observed: ObservedState): Problem[] {
+  const hosts = cluster.nodes.map(({ name }) => reached(observed, name))
+  const own = hosts.map((on) => (on?.etcd?.status ?? on?.logIds)?.memberId)
+  if (own.includes(undefined) || !atLeast(cluster.version, '3.5.26')) return []
+  const [first = [], ...others] = hosts.map((on) => on?.storedList?.voters ?? [])
+  return first
+    .filter((id) => !own.includes(id) && others.every((voters) => voters.includes(id)))
+    .flatMap((id) =>
+      refused(
+        id,
+        { code: 'member-not-in-inventory', message: `etcd has a member ${id} that the inventory does not have` },
+        [`bring the quorum back first: ${suggest`start`}`, `then compare the members: ${suggest`member list`}`],
+      ),
+    )
 }
 
 function memberProblems(cluster: Cluster, observed: ObservedState, { joins, leaves }: Coming): Problem[] {
