@@ -12,7 +12,7 @@ import { unlessFailing } from '#observe/data/read-pages.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { withAllSides } from '#observe/sides.ts'
-import { reached, withHost, type ObservedState } from '#observe/state.ts'
+import { reached, withHost, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
 import { unreachableHosts } from '#session/stages/hosts-provider.ts'
 import { hostChange } from '#steps/host-change.ts'
@@ -38,6 +38,8 @@ export async function settleSurvivors(
     if (on === undefined || !survivors.includes(node.name) || on.unit.active === 'active') return []
     // Unless the user has chosen its side, it must not run beside the others, which it would end.
     if (on.apart !== undefined && side === undefined) return []
+    // Its peers would end it at once, and they have all that it had until its removal.
+    if (isRemoved(on, survivors, before)) return []
     if (hasWholeMember(clusterOn(cluster, node), on))
       return [
         startOnce(cluster, node, () => doubts.set(node.name, 'it cannot start, so its log may have later writes')),
@@ -96,6 +98,13 @@ export async function countKeys(session: Session, observed: ObservedState): Prom
       return answer !== undefined && /^\d{1,15}\n?$/.test(answer.stdout) ? [[node.name, Number(answer.stdout)]] : []
     })
   return new Map((await Promise.all(counts)).flat())
+}
+
+function isRemoved({ logIds }: ReachedHost, survivors: readonly NodeName[], observed: ObservedState): boolean {
+  return survivors.some((name) => {
+    const on = reached(observed, name)
+    return on?.storedList?.removed.includes(logIds?.memberId ?? '') === true && on.apart === undefined
+  })
 }
 
 function startOnce(cluster: Cluster, node: Node, onCannotRun: () => void): EtcdChange {
