@@ -5,6 +5,7 @@ import { areAllHealthy } from '#observe/all-healthy.ts'
 import { isHealthy } from '#observe/members.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
+import { checkLinksAhead } from '#preflight/quorum/links-ahead.ts'
 import { guard, guardLinks, guardWhileCorrupt } from '#preflight/quorum/restart.ts'
 import type { AskPerson } from '#ui/ask.ts'
 import type { ChangeOptions } from './options.ts'
@@ -56,7 +57,7 @@ export async function confirmQuorumImpact(
 
 /**
  * Calls `confirmQuorumImpact` before a restart of all members. If a member is not healthy, the run may repair it first,
- * so only the engine checks the quorum.
+ * so only the links are checked now.
  */
 export async function confirmRestarts(
   session: Asking,
@@ -66,4 +67,17 @@ export async function confirmRestarts(
 ): Promise<void> {
   const names = session.cluster.nodes.map(({ name }) => name)
   if (areAllHealthy(session.cluster, observed)) await confirmQuorumImpact(session, options, { names, why }, observed)
+  else await refuseLinksAhead(session, { names, why }, observed)
+}
+
+/** While members are down, refuses the later restarts that broken links would forbid. */
+export async function refuseLinksAhead(
+  session: Asking,
+  { names, why }: { names: readonly NodeName[]; why: string },
+  observed: ObservedState,
+): Promise<void> {
+  if (names.length === 0) return
+  const stops = names.map((host) => ({ host, what: 'restart the member', why, takesDown: host }))
+  const [ahead] = checkLinksAhead(session.cluster, await withPeerPorts(session, observed), () => stops)
+  if (ahead !== undefined) throw ahead.error
 }

@@ -13,7 +13,7 @@ import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { replacement } from '#preflight/data/replacement.ts'
 import { checkOneCluster } from '#preflight/members/sides.ts'
 import { checkUnfinished, recordedOperation } from '#preflight/unfinished.ts'
-import { confirmQuorumImpact } from '#session/confirm.ts'
+import { confirmQuorumImpact, refuseLinksAhead } from '#session/confirm.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { contextOf, type Reconnect } from '#session/session.ts'
 import { openProvider } from '#session/stages/etcd-provider.ts'
@@ -45,9 +45,10 @@ export async function takeTurns(run: Rolling): Promise<void> {
     const observed = await observeSettled(run)
     const desired = await refuseUnfit(run, observed)
     const left = hostsLeft(job, observed)
-    // While a member is stopped for its turn, the later turns cannot be judged.
+    // While a member is stopped for its turn, only the links can be judged for the later turns.
     const names = areAllHealthy(session.cluster, observed) ? left : left.slice(0, 1)
     const linked = await confirmQuorumImpact(session, options, { names, why: 'exec --rolling' }, observed)
+    await refuseLinksAhead(session, { names: left.slice(names.length), why: 'exec --rolling' }, observed)
     return { observed: linked, desired, node: session.cluster.nodes.find((node) => node.name === left[0]) }
   }
   await check()

@@ -2,8 +2,9 @@ import type { Voter } from '#etcd/quorum.ts'
 import { placeIn } from '#etcd/reported-url.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { socketsIn } from '#inventory/network/listening.ts'
+import { peerUrl } from '#inventory/network/urls.ts'
 import { canonicalIp } from '#pki/sans.ts'
-import { isHealthy, isLeader, memberOfNode, voters } from '../members.ts'
+import { isHealthy, isLeader, memberList, memberOfNode, voters } from '../members.ts'
 import { reached, type ObservedState, type PeerPort, type ReachedHost } from '../state.ts'
 import { hasConnectionTo } from './peer-connections.ts'
 import { wrongHostOfName } from './peer-names.ts'
@@ -64,7 +65,10 @@ export function undialable(cluster: Cluster, host: NodeName, observed: ObservedS
 }
 
 /** Returns the peer URLs in etcd's list, or none if the inventory has another address, as during `change-ip`. */
-export function listedUrls(cluster: Cluster, { name, peer }: Node, observed: ObservedState): readonly string[] {
+export function listedUrls(cluster: Cluster, node: Node, observed: ObservedState): readonly string[] {
+  const { name, peer, formerly } = node
+  // Without quorum, etcd returns no list.
+  if (memberList(observed) === undefined) return formerly === undefined ? [peerUrl(cluster, node)] : []
   const urls = memberOfNode(cluster, name, observed)?.peerUrls ?? []
   const isOwn = urls.map(placeIn).some((at) => at?.port === peer.port && plain(at.address) === plain(peer.address))
   return isOwn ? urls : []

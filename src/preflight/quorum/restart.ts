@@ -10,7 +10,7 @@ import { linkedVoters } from '#observe/network/failed-links.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { checkRejoin } from './rejoin.ts'
 
-type Stop = Pick<Change<ObservedState>, 'host' | 'what' | 'why' | 'takesDown'>
+export type Stop = Pick<Change<ObservedState>, 'host' | 'what' | 'why' | 'takesDown'>
 
 /** The one rule for every stop: refuses it if the quorum needs the member, or if the member could not join again. */
 export function guard(cluster: Cluster, stop: Stop, observed: ObservedState): Problem | undefined {

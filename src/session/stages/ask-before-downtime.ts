@@ -6,14 +6,15 @@ import type { Cluster } from '#inventory/model.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
 import { failedLinks } from '#observe/network/failed-links.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
+import { checkLinksAhead } from '#preflight/quorum/links-ahead.ts'
 import type { ChangeOptions } from '../options.ts'
 import type { Session } from '../session.ts'
 import type { ClusterProvider } from './etcd-provider.ts'
 
 /**
  * Makes the quorum check of later restarts before the first change, if the cluster can spare no member, or if a link is
- * down. If a member is not healthy, the changes before a restart may repair it, so the engine then checks only right
- * before the restart.
+ * down. If a member is not healthy, the changes before a restart may repair it, so only the links are checked now,
+ * and the rest right before the restart.
  */
 export function askingBeforeDowntime(
   provider: ClusterProvider,
@@ -31,6 +32,10 @@ export function askingBeforeDowntime(
     const desired = await provider.prepare(observed, preparation)
     if (desired === undefined || preparation.purpose !== 'apply' || !isFirst) return desired
     isFirst = false
+    const stopsIn = (state: ObservedState): EtcdChange[] =>
+      stopsOf(stages, on, { desired, observed: state }).map(({ stop }) => stop)
+    const [ahead] = checkLinksAhead(desired.cluster, observed, stopsIn)
+    if (ahead !== undefined) throw ahead.error
     if (!mayBeRefused(desired.cluster, on, observed)) return desired
     // A prediction knows the members, but not the links of those that it has restarted.
     const refusals = stopsOf(stages, on, { desired, observed }).flatMap(
