@@ -1,7 +1,7 @@
 import { flawInData } from './end-data.ts'
 import { differenceOf, isHealthy, leftoverIn } from './end-state.ts'
 import { isBeyondAdvice, type Finding } from './excuses.ts'
-import { hasSoundQuorum, voters } from './model/etcd.ts'
+import { areAllLed, hasSoundQuorum, voters } from './model/etcd.ts'
 import { blockedMachine } from './model/links.ts'
 import type { World } from './model/world.ts'
 import type { Setting } from './scenarios.ts'
@@ -76,7 +76,7 @@ export class Exploration {
       this.#report('Live', `${refused} does not name ${commands[0]}: ${answer.message}`, [refused])
   }
 
-  /** The fault is older than the command, which must therefore refuse at once, or succeed. */
+  /** The fault is older than the command. If all running members serve, it must therefore refuse at once, or succeed. */
   async #attempt({ world: first, trace: before, attempt }: Start): Promise<Start> {
     let [world, trace] = [first, before]
     for (const step of attempt?.split('; ') ?? []) {
@@ -86,7 +86,7 @@ export class Exploration {
         continue
       }
       const { answer, world: after } = await this.#perform(world, step, trace)
-      if (answer.exitCode === 1 && isChanged(world, after))
+      if (answer.exitCode === 1 && areAllLed(world) && isChanged(world, after))
         this.#report('Safe', `${step} fails after a change: ${answer.message}`, trace)
       if (!isChanged(world, after)) return { world: first, trace: before }
       // The end differs from that of the scenario's own commands.

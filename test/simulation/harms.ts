@@ -14,7 +14,8 @@ export function harmsOf(
 ): (world: World) => string | undefined {
   const [, replaced = ''] = /^member replace (\S+)/.exec(command) ?? []
   const isMeant = (id: string): boolean =>
-    scenario.commands.includes(command) && before.etcd.members.some((member) => member.id === id)
+    [...scenario.commands, ...(scenario.attempts ?? [])].includes(command) &&
+    before.etcd.members.some((member) => member.id === id)
   const working = start.etcd.members.find(
     (member) =>
       member.name === replaced &&

@@ -66,7 +66,7 @@ export const scenarios: Record<string, Scenario> = {
   'upgrade-from-3.5': {
     ...cluster({ version: '3.5.37', tls: 'off' }),
     commands: ['upgrade 3.6.18'],
-    faults: inRollingChange,
+    faults: [...inRollingChange, 'cut node2 node3', 'force-apart node2'],
   },
   downgrade: { ...cluster({ tls: 'off' }), commands: ['upgrade 3.5.37'], faults: inRollingChange },
   'member-add': {
@@ -145,7 +145,11 @@ export const scenarios: Record<string, Scenario> = {
     isRepeated: true,
     faults: [...inRollingChange, 'stop node2'],
   },
-  'exec-rolling': { ...cluster({ tls: 'off' }), commands: ['exec --rolling -- true'], faults: inRollingChange },
+  'exec-rolling': {
+    ...cluster({ tls: 'off' }),
+    commands: ['exec --rolling -- true'],
+    faults: [...inRollingChange, 'cut node2 node3', 'force-apart node2'],
+  },
   'replace-in-upgrade': {
     ...cluster({ tls: 'off' }, 'upgrade 3.7.5 @upgrade-member.sh', 'kill node3'),
     commands: ['member replace node3 --with 10.0.0.9', 'upgrade'],
@@ -296,6 +300,7 @@ export const scenarios: Record<string, Scenario> = {
     faults: [
       'cut node2 node3',
       'cut node2 node3; cut node4 node5; stop node4',
+      'cut node1 node2; stop node4',
       // Only node1 reaches a majority.
       'kill node5; cut node2 node3; cut node2 node4; cut node3 node4',
       'stop node5; block node2 node3; block node3 node4; block node4 node2',

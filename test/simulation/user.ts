@@ -1,5 +1,5 @@
 import type { Answer } from './answer.ts'
-import { isMajorityLost, machineRunning, voters, votersWithData } from './model/etcd.ts'
+import { areAllLed, isMajorityLost, machineRunning, voters, votersWithData } from './model/etcd.ts'
 import { textOf } from './model/files.ts'
 import { blockedMachine, isBlocked } from './model/links.ts'
 import {
@@ -31,23 +31,23 @@ export function choicesIn(world: World, advice: readonly string[]): Choice[] {
   return withNetwork(world, considered).toSorted((a, b) => Number(b.mustWork) - Number(a.mustWork))
 }
 
-/** While a link is down, only a start must work. The user repairs the network, but may try other advice first. */
+/** While a link is down, only the start of members with intact links must work. The user repairs the network, but may try other advice first. */
 function withNetwork(world: World, choices: Choice[]): Choice[] {
   const blocked = blockedMachine(world)
   if (blocked === undefined) return choices
-  const canJoin = (node: string): boolean => !isCutOff(world, node)
-  const mustStart = (command: string): boolean => command.startsWith('start') && inventoryNodes(world).every(canJoin)
+  const stopped = world.machines.filter(({ data, process }) => data && !process)
+  const isLinked = (own: Machine): boolean =>
+    world.machines.every((other) => !isBlocked(own, other) && !isBlocked(other, own))
+  // `start` also waits for running members, and fails for one that is cut off from the leader.
+  const canStart =
+    stopped.length > 0 && stopped.every(isLinked) && (world.etcd.leader === undefined || areAllLed(world))
   return [
-    ...choices.map(({ command, mustWork }) => ({ command, mustWork: mustWork && mustStart(command) })),
+    ...choices.map(({ command, mustWork }) => ({
+      command,
+      mustWork: mustWork && canStart && command.startsWith('start'),
+    })),
     { command: `mend ${blocked.node}`, mustWork: true },
   ]
-}
-
-/** Whether the node's member is stopped, and one of its own links is down. */
-function isCutOff(world: World, node: string): boolean {
-  const own = machineOf(world, node)
-  if (own === undefined || own.process !== undefined) return false
-  return world.machines.some((other) => isBlocked(own, other) || isBlocked(other, own))
 }
 
 /** Two members cannot restart without downtime. A user who has removed the third one accepts that. */

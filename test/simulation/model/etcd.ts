@@ -44,6 +44,13 @@ export function serves(world: World, machine: Machine): boolean {
   return memberOn(world, machine)?.isLearner === false && hasLeader(world, machine)
 }
 
+/** Whether the cluster has a leader, and each running member reaches it. */
+export function areAllLed(world: World): boolean {
+  return (
+    world.etcd.leader !== undefined && world.machines.every((each) => !memberOn(world, each) || hasLeader(world, each))
+  )
+}
+
 /** Whether `from` can open a connection to the peer URL under which etcd lists the member of `to`. */
 export function canDial(world: World, from: Machine, to: Machine): boolean {
   const member = memberOn(world, to)
