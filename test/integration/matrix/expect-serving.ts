@@ -28,7 +28,7 @@ export async function expectServing(controller: Controller, authentication: bool
       ${etcdctl} --endpoints "$url" get ${keptKey} --print-value-only
     done
     ${etcdctl} --endpoints "$url" get /other 2>&1 | grep -o 'permission denied' | uniq`
-  const answers = await hostOutput('node1', `exec 2>&1\n${script}`)
+  const answers = await hostOutput('node1', `exec 2>&1; export ETCDCTL_API=3\n${script}`)
   expect(answers).toBe('yes\n'.repeat(urls.length) + (authentication ? 'permission denied\n' : ''))
 }
 
