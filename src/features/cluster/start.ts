@@ -42,19 +42,24 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
     const { targets, notInstalled } = startTargets(names, session.on, observed)
     if (targets.size === 0) refuse(session, notStartable(session, notInstalled, observed))
     refuse(session, checkStartQuorum(await withoutUnrecorded(session, observed), observed, targets))
+    const awaited = await withoutCutOff(session, targets, observed)
     const { default: playbook } = await import('../../../playbooks/start.ts')
-    const { observed: after } = await runStages(
-      { ...session, on: await withoutCutOff(session, targets, observed) },
-      playbook.stages,
-      options,
-      {
-        ...change,
-        scope: presentFiles,
-        withoutUnreachable: true,
-      },
-    )
+    const { observed: after } = await runStages({ ...session, on: awaited }, playbook.stages, options, {
+      ...change,
+      scope: presentFiles,
+      withoutUnreachable: true,
+    })
     const absent = unreachable(connections).filter((name) => targets.has(name))
-    const [unhealthy] = [...targets].filter((name) => !absent.includes(name) && !isHealthy(reached(after, name)))
+    const notServing = [...targets].filter((name) => !absent.includes(name) && !isHealthy(reached(after, name)))
+    for (const host of notServing.filter((name) => !awaited.has(name)))
+      emit({
+        type: 'warning',
+        code: 'peers-unreachable',
+        host,
+        message: 'the member runs, but does not serve, as it does not reach all of its peers',
+        next: [`repair the links between the members: ${suggest`diagnose`} looks for the cause`],
+      })
+    const unhealthy = notServing.find((name) => awaited.has(name))
     if (unhealthy !== undefined)
       throw new DeployError({
         message: `${unhealthy} runs, but is not healthy`,

@@ -7,6 +7,7 @@ import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, leadership } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
+import { ownEtcdctl } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectEnd } from '../support/restores.ts'
 import { expectDone, problemsOf, problemText, stoppedMembers } from '../support/run-events.ts'
@@ -55,22 +56,27 @@ test('with one cut link, no command stops the member that holds the cluster toge
   expectUnharmed(await recorder.stop())
 })
 
-test('a link that rejects connections in one direction is down, and blocks no start', long, async () => {
+test('a link that rejects connections in one direction is down', long, async () => {
   await findLeader()
   const heal = await withRules(right, [`INPUT -s ${labHost(left).address} -p tcp --dport 2380 -j REJECT`])
-  const stop = ['stop', '--on', middle, '--yes']
-  await expectEnd(site.run(stop), 3, /no link between/)
+  await expectEnd(site.run(['stop', '--on', middle, '--yes']), 3, /no link between/)
   await heal()
-  const open = await withRules(right, [`INPUT -s ${labHost(left).address} -p tcp --dport 2380 -j DROP`])
-  await expectDone(site.run([...stop, '--allow-downtime']))
+})
+
+test('a cut link between two others blocks no start, and its repair makes the cluster healthy', long, async () => {
+  await findLeader()
+  const { address } = labHost(right)
+  const heal = await withRules(left, [`INPUT -s ${address} -j DROP`, `OUTPUT -d ${address} -j DROP`])
+  await expectDone(site.run(['stop', '--on', middle, '--allow-downtime']))
   await expectDone(site.run('start'))
-  await open()
+  await hostOutput(middle, `${ownEtcdctl} put serves again`)
+  await heal()
   await expect.poll(async () => (await site.run('status')).code, { timeout: 60_000 }).toBe(0)
 })
 
 test('if large packets do not reach a new member, the advice names the MTU', long, async () => {
   await labReset(['node4'])
-  onTestFinished(() => labReset(['node4']))
+  onTestFinished(async () => void (await labReset(['node4'])))
   await withRules('node4', ['INPUT -p tcp ! --dport 22 ! -i lo -m length --length 1401:65535 -j DROP'])
   const { nodes, ssh } = site.inventory
   const node4 = { address: labHost('node4').address }
