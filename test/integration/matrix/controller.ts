@@ -82,7 +82,7 @@ export class Controller {
     const words = [...command.split(' '), ...args]
     const run = await runEtcdDeploy(words, { cwd: cwd ?? this.site.folder, timeoutMs: 240_000, env: this.#env })
     const output = `${words.join(' ')}:\n${run.stdout}${run.stderr}`
-    expect(codes, output).toContain(run.code)
+    expect(codes, output).toContain(run.code ?? run.signal)
     for (const secret of Object.values(secrets)) expect(output).not.toContain(secret)
     expect(output, 'an IPv6 address needs brackets before a port').not.toMatch(/::[\da-f]+:\d{4,5}\b/)
     return run
