@@ -18,7 +18,7 @@ import { readHost } from '#observe/parse/host.ts'
 import { etcdProbe, hostProbe, peerPortsProbes, peersProbe } from '#observe/probe/host.ts'
 import type { ParsedProbe } from '#observe/probe/parsed.ts'
 import { warnOfSides, withOneSide } from '#observe/sides.ts'
-import { reachedHosts, type ObservedHost, type ObservedState } from '#observe/state.ts'
+import { reached, reachedHosts, type ObservedHost, type ObservedState } from '#observe/state.ts'
 import type { Left } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { peerPortProblems } from '#preflight/certificates/peer-port.ts'
@@ -109,10 +109,13 @@ export class EtcdProvider implements ClusterProvider {
   readonly readMore: NonNullable<ClusterProvider['readMore']> = async (readings, hosts) => {
     // A restore replaces all data.
     if (this.#options.restores !== undefined) return
-    this.#storedLists = await readStoredLists({ ...hosts, cluster: this.#cluster }, this.#parse(readings))
+    const observed = this.#parse(readings)
+    this.#storedLists = await readStoredLists({ ...hosts, cluster: this.#cluster }, observed)
     const { on, joins, leaves, emit } = this.#options
+    const mayStart = (host: NodeName): boolean =>
+      (joins ?? leaves) === undefined && on?.has(host) !== false && reached(observed, host)?.process === undefined
     for (const [host, list] of this.#storedLists)
-      if (list === undefined && on?.has(host) !== false && (joins ?? leaves) === undefined)
+      if (list === undefined && mayStart(host))
         emit({
           type: 'warning',
           host,
