@@ -4,6 +4,7 @@ import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/
 import { auth, firstPassword, runWith } from '../login/passwords.ts'
 import { eventText } from '../support/run-events.ts'
 import { newSite } from '../support/site.ts'
+import { untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 
@@ -17,6 +18,9 @@ test('a cluster that is recovered in the pause of tls enable keeps http', { time
   await hostOutput('node1', 'etcdctl put kept yes')
   await runWith(site, undefined, ['tls enable', '--yes', '--no-snapshot'])
   for (const host of hosts.slice(1)) await hostOutput(host, 'systemctl stop etcd && rm -r /var/lib/etcd/member')
+  // The log needs no login.
+  const lastChange = "journalctl -u etcd -o cat | grep -oE '(lost|elected|changed) leader' | tail -n 1"
+  await untilHealthy(async () => (await hostOutput('node1', lastChange)) === 'lost leader\n')
 
   const recovery = await runWith(site, firstPassword, ['recover', '--yes'])
   expect(eventText(recovery)).toContain('tls enable is still unfinished')
