@@ -28,7 +28,9 @@ export async function expectServing(controller: Controller, authentication: bool
       ${etcdctl} --endpoints "$url" get ${keptKey} --print-value-only
     done
     ${etcdctl} --endpoints "$url" get /other 2>&1 | grep -o 'permission denied' | uniq`
-  const answers = await hostOutput('node1', `exec 2>&1; export ETCDCTL_API=3\n${script}`)
+  // Only etcd 3.3 needs this variable, and newer releases warn of it.
+  const api = controller.cell.etcd === '3.3' ? 'export ETCDCTL_API=3' : ''
+  const answers = await hostOutput('node1', `exec 2>&1\n${api}\n${script}`)
   expect(answers).toBe('yes\n'.repeat(urls.length) + (authentication ? 'permission denied\n' : ''))
 }
 
