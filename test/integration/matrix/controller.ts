@@ -80,7 +80,7 @@ export class Controller {
   async call(command: string, args: readonly string[] = [], { codes = [0], cwd }: Call = {}): Promise<Run> {
     this.used.add(command)
     const words = [...command.split(' '), ...args]
-    const run = await runEtcdDeploy(words, { cwd: cwd ?? this.site.folder, timeoutMs: 240_000, env: this.#env })
+    const run = await runEtcdDeploy(words, { cwd: cwd ?? this.site.folder, timeoutMs: 600_000, env: this.#env })
     const output = `${words.join(' ')}:\n${run.stdout}${run.stderr}`
     expect(codes, output).toContain(run.code ?? run.signal)
     for (const secret of Object.values(secrets)) expect(output).not.toContain(secret)

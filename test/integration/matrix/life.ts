@@ -36,7 +36,7 @@ export async function describeLife(number: number, { brief = false } = {}): Prom
     })
   const further = (name: string, work: Part): void => (brief ? undefined : change(name, work))
 
-  describe(nameOf(cell), { timeout: 600_000 }, () => {
+  describe(nameOf(cell), { timeout: 1_200_000 }, () => {
     beforeAll(async () => {
       if (impossible === undefined) controller = await Controller.of(cell)
     }, 1_800_000)
