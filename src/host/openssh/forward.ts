@@ -1,5 +1,5 @@
-import { spawn } from 'node:child_process'
-import { Duplex } from 'node:stream'
+import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
+import { Duplex, Writable } from 'node:stream'
 
 import { tail } from '../shell/tail.ts'
 import { forwardingRefusal } from '../ssh2/forward.ts'
@@ -39,8 +39,20 @@ export async function forwardOver(master: Master, address: string, port: number,
   }
 }
 
-function duplexOf(child: ReturnType<typeof spawn> & { stdin: NodeJS.WritableStream; stdout: NodeJS.ReadableStream }) {
-  const socket = Duplex.from({ readable: child.stdout, writable: child.stdin })
+/**
+ * Node.js closes the stdin of a child as soon as it exits. If that ended the connection, it would lose an answer that the
+ * other side has sent just before it closed.
+ */
+export function duplexOf(child: ChildProcessWithoutNullStreams): Duplex {
+  const writable = new Writable({
+    write: (chunk: Buffer, _, done) => void child.stdin.write(chunk, () => done()),
+    final: (done) => {
+      child.stdin.end()
+      done()
+    },
+  })
+  const socket = Duplex.from({ readable: child.stdout, writable })
+  socket.allowHalfOpen = false
   socket.on('error', () => {})
   socket.once('close', () => child.kill())
   return socket
