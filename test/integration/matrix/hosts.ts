@@ -38,7 +38,9 @@ export function hostsFile(cell: Cell): string {
 function system({ sh, utils }: Cell): string[] {
   const programs = 'date dd head stat sync timeout'
   return [
-    ...(sh === 'bash' ? ['ln -sf bash /bin/sh', `sh -c 'test -n "$BASH_VERSION"'`] : []),
+    ...(sh === 'bash'
+      ? ['ln -s bash /usr/bin/sh.new; mv /usr/bin/sh.new /usr/bin/sh', `sh -c 'test -n "$BASH_VERSION"'`]
+      : []),
     ...(utils === 'uutils'
       ? [`for each in ${programs}; do $each --version | grep -q uutils; done`, 'sudo --version 2>&1 | grep -q sudo-rs']
       : []),
