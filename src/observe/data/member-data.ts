@@ -5,9 +5,12 @@ import type { ReachedHost } from '../state.ts'
 
 /** The one rule for whether a host has lost the data of its member. */
 export function lacksData(cluster: HostCluster, host: ReachedHost): boolean {
-  // Until its conversion, the data lies as the previous tool has left it.
-  if (host.found !== undefined || host.isReturned === true) return false
-  return !hasWholeMember(cluster, host) && !runsOnDeletedData(cluster, host)
+  return !belongsToOtherTool(host) && !hasWholeMember(cluster, host) && !runsOnDeletedData(cluster, host)
+}
+
+/** Until its conversion, the data lies as the previous tool has left it. In a container, even its path is another. */
+function belongsToOtherTool(host: ReachedHost): boolean {
+  return host.found !== undefined || host.isReturned === true
 }
 
 /**
@@ -32,6 +35,7 @@ export function runsOnDeletedData(cluster: HostCluster, on: ReachedHost): boolea
   if (on.process === undefined) return false
   const { dataIsDeleted, environment } = on.process
   if (dataIsDeleted === true) return true
+  if (belongsToOtherTool(on)) return false
   const [data, log] = [environment['ETCD_DATA_DIR'], environment['ETCD_WAL_DIR']]
   const hasOurPaths = data === cluster.paths.data && log === walDirOf(cluster)
   return hasOurPaths && isHealthy(on) && !hasWholeMember(cluster, on)

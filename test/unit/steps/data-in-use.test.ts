@@ -2,8 +2,10 @@ import { describe, expect, test } from 'vitest'
 
 import { layoutOf, walDirOf } from '#deployed/layout.ts'
 import { managedHeader, unitText } from '#deployed/service/unit.ts'
+import type { FoundMember } from '#etcd/found-member.ts'
 import type { Cluster, Paths } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { runsOnDeletedData } from '#observe/data/member-data.ts'
 import { checkForeignTraces } from '#observe/foreign/traces.ts'
 import type { ObservedFile, ReachedHost, ObservedState } from '#observe/state.ts'
 import { decideFormation } from '#preflight/bootstrap-state.ts'
@@ -249,5 +251,11 @@ describe('members that run on deleted data', () => {
       on: 'node3',
       message: expect.stringMatching(/was deleted while/),
     })
+  })
+
+  test('do not include a member in a container, whose directories the host does not have', () => {
+    const on = { ...(deployed(of).hosts.get('node3') as ReachedHost), files: new Map() }
+    const own = clusterOn(of, 'node3')
+    expect([on, { ...on, found: {} as FoundMember }].map((each) => runsOnDeletedData(own, each))).toEqual([true, false])
   })
 })
