@@ -31,6 +31,7 @@ export function loginFailure(
   // A ProxyCommand writes the reason of its failure to stderr
   if (hungUp.test(log) && (stderr === '' || hungUp.test(stderr))) return 'dropped'
   const answered = [stderr, log].filter((part) => part !== '').join('\n')
+  if (hungUp.test(log)) return proxyFailure(name, target, answered)
   if (/^Connection closed by /m.test(log)) return closedLogin(name, `${host}, port ${port}`, user, answered)
   return new DeployError({
     host: name,
@@ -39,6 +40,29 @@ export function loginFailure(
     tried: `ssh to ${user}@${host}, port ${port}`,
     answered,
     next: `see sshd’s log on the host, and the output of: ${byHand(target)}`,
+  })
+}
+
+/** The host's sshd has not said a word, so it is not to blame. */
+function proxyFailure(name: string, target: SshTarget, answered: string): DeployError {
+  const [, login] = /^(\S+@\S+): Permission denied \(/m.exec(answered) ?? []
+  const facts = { host: name, tried: `ssh to ${target.user}@${target.host}, port ${target.port}`, answered }
+  const look = `see the output of: ${byHand(target)}`
+  if (login === undefined)
+    return new DeployError({
+      ...facts,
+      code: 'ssh-handshake-failed',
+      message: 'the jump host or the ProxyCommand has opened no connection to sshd',
+      next: look,
+    })
+  return new DeployError({
+    ...facts,
+    code: 'ssh-login-failed',
+    message: `SSH login on the jump host failed: ${login}`,
+    next: [
+      'ssh does not offer ssh.key to a jump host of your SSH configuration: give it an IdentityFile there, or set ssh.jump',
+      look,
+    ],
   })
 }
 

@@ -46,7 +46,12 @@ function knownHosts(cell: Cell): string {
 /** Commands without an inventory have no other source of the port and the jump host. */
 function sshConfig(cell: Cell): string {
   const jump = jumpOf(cell)
-  return `Host * !${sshHostOf(cell, 'bastion')}\n  Port ${portsOf(cell).ssh}\n${jump === undefined ? '' : `  ProxyJump ${jump}\n`}`
+  const bastion = sshHostOf(cell, 'bastion')
+  const hosts = `Host * !${bastion}\n  Port ${portsOf(cell).ssh}\n`
+  if (jump === undefined) return hosts
+  // OpenSSH passes no key of its command line on to a jump host.
+  const key = cell.ssh === 'openssh' ? `Host ${bastion}\n  IdentityFile "${stateFiles.key}"\n` : ''
+  return `${hosts}  ProxyJump ${jump}\n${key}`
 }
 
 /** nss_wrapper gives Node.js and ssh a hosts file of their own, so that the machine's stays as it is. */

@@ -58,6 +58,14 @@ describe('errors of ssh', () => {
   })
 
   it.each([
+    ['ops@gate: Permission denied (publickey).', 'ssh-login-failed', 'SSH login on the jump host failed: ops@gate'],
+    ['Host key verification failed.', 'ssh-handshake-failed', 'the jump host or the ProxyCommand'],
+  ])('the host is not blamed for its jump host: %s', (stderr, code, message) => {
+    const log = 'kex_exchange_identification: Connection closed by remote host\nConnection closed by UNKNOWN port 65535'
+    expect(failure(log, stderr)).toMatchObject({ code, message: expect.stringContaining(message) })
+  })
+
+  it.each([
     ['ana@10.0.0.1: Permission denied (password).', /^sshd also requires password: run the command on a terminal/],
     ['Load key "/k/id.ppk": invalid format\nana@10.0.0.1: Permission denied (publickey).', /puttygen \/k\/id.ppk/],
     ['ana@10.0.0.1: Permission denied (publickey).', /chmod go-w ~ana/],
