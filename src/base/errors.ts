@@ -66,6 +66,12 @@ export function usageError(message: string, next: string | string[] = []): Deplo
   return new DeployError({ message, next, exitCode: exitCode.usage })
 }
 
+/** Returns a copy of the error in which these facts are replaced. */
+export function withFacts(error: DeployError, facts: Partial<ErrorFacts>): DeployError {
+  const { code, message, host, tried, answered, next, exitCode: exit } = error
+  return new DeployError({ code, message, host, tried, answered, next, exitCode: exit, ...facts })
+}
+
 /** The command refuses to run. */
 export function refusedError(facts: ErrorFacts): DeployError {
   return new DeployError({ ...facts, exitCode: exitCode.refused })

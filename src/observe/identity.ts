@@ -2,12 +2,13 @@ import { DeployError, exitCode, refusedError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import { quorumOf } from '#etcd/quorum.ts'
 import { InventoryMistake, type InventoryPlace } from '#inventory/mistake.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasMemberData } from './data/member-data.ts'
 import { isAt, type MemberMatch } from './match-members.ts'
-import { matchedMembers, memberNameOn, reportedIds } from './members.ts'
+import { isHealthy, matchedMembers, memberNameOn, reportedIds } from './members.ts'
 import { reached, type ObservedState } from './state.ts'
 
 /**
@@ -108,7 +109,7 @@ function ofNode(cluster: Cluster, node: Node, members: readonly MemberEntry[], o
   const owner = reported && cluster.nodes.find((other) => other !== node && isAt(cluster, other, reported))
   const on = reached(observed, name)
   if (owner !== undefined && on !== undefined && memberNameOn(cluster, on) === name)
-    return new DeployError({ ...facts, ...copied(cluster, name, owner.name) })
+    return new DeployError({ ...facts, ...copied(cluster, name, owner.name, observed) })
   if (reported !== undefined && there !== undefined && there !== reported)
     return new InventoryMistake({
       ...facts,
@@ -133,13 +134,16 @@ function ofNode(cluster: Cluster, node: Node, members: readonly MemberEntry[], o
 }
 
 /** etcd starts with the member ID in its data, and gives that member the name and the client URL of this host. */
-function copied({ service }: Cluster, name: NodeName, owner: NodeName) {
+function copied(cluster: Cluster, name: NodeName, owner: NodeName, observed: ObservedState) {
+  const { service, nodes } = cluster
+  const left = nodes.filter((node) => ![name, owner].includes(node.name) && isHealthy(reached(observed, node.name)))
+  const downtime = left.length < quorumOf(nodes.length) ? 'writes stop during this restart: ' : ''
   return {
     code: 'data-copied',
     message: `${name} has a copy of ${owner}'s data, and runs as that member`,
     next: [
       suggest`exec --sudo --on ${name} -- systemctl stop ${service.name}`,
-      suggest`exec --sudo --on ${owner} -- systemctl restart ${service.name}`,
+      `${downtime}${suggest`exec --sudo --on ${owner} -- systemctl restart ${service.name}`}`,
       suggest`member replace ${name}`,
     ],
   }

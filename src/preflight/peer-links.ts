@@ -4,7 +4,7 @@ import { asWarnings, errorOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '#observe/data/member-data.ts'
-import { isHealthy, isLeader, memberList } from '#observe/members.ts'
+import { isHealthy, isLeader } from '#observe/members.ts'
 import { listedUrls, type FailedLink } from '#observe/network/failed-links.ts'
 import { openingCommand } from '#observe/network/firewall.ts'
 import { absentAddresses } from '#observe/network/missing-addresses.ts'
@@ -115,9 +115,7 @@ function problemsBetween(
 function hasMemberAtAddress(cluster: Cluster, node: Node, observed: ObservedState): boolean {
   const on = reached(observed, node.name)
   if (on?.formed === undefined || !hasWholeMember(clusterOn(cluster, node), on)) return false
-  return memberList(observed) === undefined
-    ? node.formerly === undefined
-    : listedUrls(cluster, node, observed).length > 0
+  return listedUrls(cluster, node, observed).length > 0
 }
 
 /** A member that reaches neither the leader nor, without one, any peer would only wait until its time is up. */

@@ -128,6 +128,8 @@ interface Known {
   canAbort?: boolean
   /** Without these, the members of the other hosts count as healthy. */
   members?: MemberStates
+  /** Replaces the repairs of single members, which need a quorum. */
+  ifQuorumIsLost?: string | undefined
 }
 
 /** The commands that end an unfinished operation: finish it, roll it back, or repair the member of a lost host. */
@@ -140,7 +142,7 @@ export function waysOut(operation: OperationRecord, away: readonly NodeName[], k
 function commandsFor(
   record: OperationRecord,
   away: readonly NodeName[],
-  { canAbort = true, members }: Known,
+  { canAbort = true, members, ifQuorumIsLost }: Known,
 ): string[] {
   const operation = typedOperation(record)
   const back = canAbort ? abortLine(record) : undefined
@@ -152,6 +154,7 @@ function commandsFor(
       : [`or ${abortDoes[record.name] ?? 'cancel it, if it has changed nothing yet'}: ${back}`]),
   ]
   if (operation.name === 'restore' && !operation.canCancel) return [...ways, `or end the cluster: ${suggest`down`}`]
+  if (ifQuorumIsLost !== undefined) return [...ways, `or, ${ifQuorumIsLost}`]
   const stateOf: StateOf = (name) => {
     const state = members?.stateOf(name) ?? { kind: 'healthy' }
     if (!away.includes(name) || state.kind === 'absent') return state

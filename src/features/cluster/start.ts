@@ -11,6 +11,7 @@ import { hasQuorum, isHealthy, memberList } from '#observe/members.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { newNodes } from '#observe/new-nodes.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
+import { linkAdvice } from '#preflight/link-advice.ts'
 import { notAMember } from '#preflight/members/membership.ts'
 import { missingUnits } from '#preflight/missing-unit.ts'
 import { checkStartQuorum } from '#preflight/quorum/start.ts'
@@ -57,7 +58,7 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
         code: 'peers-unreachable',
         host,
         message: 'the member runs, but does not serve, as it does not reach all of its peers',
-        next: [`repair the links between the members: ${suggest`diagnose`} looks for the cause`],
+        next: [linkAdvice()],
       })
     const unhealthy = notServing.find((name) => awaited.has(name))
     if (unhealthy !== undefined)

@@ -14,9 +14,10 @@ import { withAllSides } from '#observe/sides.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { vacantHostProblem, vacantHosts } from '#observe/vacant-hosts.ts'
 import { checkDeletedData } from '#preflight/data/deleted.ts'
+import { linkAdvice } from '#preflight/link-advice.ts'
 import { memberText, unlistedAdvice, unlistedMembers, type UnlistedMember } from '#preflight/members/unlisted.ts'
 import { checkRejoin } from '#preflight/quorum/rejoin.ts'
-import { checkStopWhileCorrupt, repairLinks } from '#preflight/quorum/restart.ts'
+import { checkStopWhileCorrupt } from '#preflight/quorum/restart.ts'
 import { confirmedOr, notConfirmed } from '#session/confirm.ts'
 import { unreachable } from '#session/connect.ts'
 import type { ChangeOptions } from '#session/options.ts'
@@ -84,7 +85,7 @@ async function confirmPartialStop(
         answered: arithmetic,
         next: [
           ...additions,
-          failedLinks(cluster, observed).length > 0 ? repairLinks() : 'stop fewer members at a time',
+          failedLinks(cluster, observed).length > 0 ? linkAdvice() : 'stop fewer members at a time',
           'or accept the downtime with --allow-downtime',
         ],
       }),

@@ -4,7 +4,7 @@ import type { OperationRecord } from '#engine/operation.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { hasQuorum, memberList, memberOfNode } from '#observe/members.ts'
 import type { ObservedState } from '#observe/state.ts'
-import { stallOf } from '#preflight/members/stalled-removal.ts'
+import { findStall } from '#preflight/members/stalled-removal.ts'
 import { nodeOf } from '#preflight/typed-operation.ts'
 import { movesRecorded, ownerDiffers, placeDiffers } from '#session/operation/recorded-places.ts'
 import {
@@ -70,7 +70,7 @@ export const recordedRemoval = {
 function removalOf(cluster: Cluster, operation: OperationRecord, observed: ObservedState): Progress {
   const members = memberList(observed)
   const removed = leaverRecorded(operation)
-  const stall = stallOf(cluster, operation, observed)
+  const stall = findStall(cluster, operation, observed)
   if (stall?.needs === 'vote') return nothingChanged
   if (stall?.needs === 'data') return { kind: 'nothing', doubt: `etcd may have removed ${stall.name} already` }
   if (stall !== undefined) return { kind: 'unknown', why: stall.error.message, next: stall.error.next }

@@ -58,7 +58,7 @@ import {
   leavingNodes,
   replacedArgument,
   replacedRecord,
-  withCheck,
+  withExtraCheck,
   withNodes,
   type JoinPlan,
 } from './suspended.ts'
@@ -179,7 +179,7 @@ async function planOf(
     run: async (edited, about) => {
       const now = join.among(withNodes(edited, leaving))
       const stages = join.stages(await replacementStages(record))
-      const change = withCheck(join.change, ({ cluster }, fresh) =>
+      const change = withExtraCheck(join.change, ({ cluster }, fresh) =>
         checkBeforeRemoval(join.setUpFor(cluster), id, fresh),
       )
       return replaceAndDisarm(now, options, stages, { observed, about: { ...about, ...change } })

@@ -63,8 +63,9 @@ export async function joinOf(
       const during = clusterDuring?.(cluster) ?? cluster
       return clusterAt?.(during, undefined) ?? during
     },
-    change: withCheck({ ...joining?.change, joins: name, ...(learner && { leaves: learner }) }, ({ cluster }, now) =>
-      checkWritableData(cluster, name, now),
+    change: withExtraCheck(
+      { ...joining?.change, joins: name, ...(learner && { leaves: learner }) },
+      ({ cluster }, now) => checkWritableData(cluster, name, now),
     ),
     stages: (usual) => {
       const stages = usual.map(withoutDowngrade).map((stage) => (joining ? forNewMemberOnly(stage, joining) : stage))
@@ -74,7 +75,7 @@ export async function joinOf(
   }
 }
 
-export function withCheck(change: ClusterChange, check: NonNullable<ClusterChange['check']>): ClusterChange {
+export function withExtraCheck(change: ClusterChange, check: NonNullable<ClusterChange['check']>): ClusterChange {
   return { ...change, check: (run, observed) => [...(change.check?.(run, observed) ?? []), ...check(run, observed)] }
 }
 

@@ -23,13 +23,13 @@ export interface Stall {
   error: DeployError
 }
 
-/** Like `stallOf`, but only if the node has left the inventory. Otherwise the usual repairs know it. */
+/** Like `findStall`, but only if the node has left the inventory. Otherwise the usual repairs know it. */
 export function stalledRemoval(
   inventory: Cluster,
   record: OperationRecord | undefined,
   observed: ObservedState,
 ): Stall | undefined {
-  const stall = record && stallOf(inventory, record, observed)
+  const stall = record && findStall(inventory, record, observed)
   return inventory.nodes.some(({ name }) => name === stall?.name) ? undefined : stall
 }
 
@@ -39,7 +39,7 @@ export function votersDuring({ nodes }: Cluster, stall: Stall | undefined): Node
 }
 
 /** Finds out whether this operation is a removal that the other members cannot finish by themselves. */
-export function stallOf(cluster: Cluster, record: OperationRecord, observed: ObservedState): Stall | undefined {
+export function findStall(cluster: Cluster, record: OperationRecord, observed: ObservedState): Stall | undefined {
   const operation = typedOperation(record)
   if (operation.name !== 'member remove' || reachedHosts(observed).some(([, on]) => isHealthy(on))) return undefined
   const { node: name, oldId = '' } = operation

@@ -1,4 +1,4 @@
-import { DeployError } from '#base/errors.ts'
+import { withFacts } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
@@ -23,9 +23,8 @@ export function checkLinksAhead(
   if (best === observed || failedLinks(cluster, best).every(({ cause }) => cause === 'no connection')) return []
   const [refusal] = stopsIn(best).flatMap((stop) => guardLinks(cluster, stop, best) ?? [])
   if (refusal === undefined) return []
-  const { code, host, message, tried, answered, next, exitCode } = refusal.error
-  const ways = [`to start the members that are down: ${suggest`start`}`, ...next]
-  return [{ error: new DeployError({ code, host, message, tried, answered, next: ways, exitCode }) }]
+  const next = [`to start the members that are down: ${suggest`start`}`, ...refusal.error.next]
+  return [{ error: withFacts(refusal.error, { next }) }]
 }
 
 function withMembersBack(cluster: Cluster, observed: ObservedState): ObservedState {

@@ -8,10 +8,10 @@ import { mayBeLost } from '#observe/member-state.ts'
 import { memberList, nameOf, voters } from '#observe/members.ts'
 import { linkedVoters } from '#observe/network/failed-links.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
+import { linkAdvice } from '../link-advice.ts'
 import { repairLine } from '../repairs.ts'
 import { repairsNow } from '../unfinished.ts'
 import { isQuorumLost, lostHosts, recoverAdvice } from './lost.ts'
-import { repairLinks } from './restart.ts'
 
 export function checkQuorumToAdd(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
   const all = voters(withoutNode(cluster, name), observed)
@@ -141,7 +141,7 @@ function refused(verdict: Verdict, host: NodeName, what: string, next: string[])
       message: `${host} ${what}, because the other members do not reach each other`,
       tried: 'check the links between the members',
       answered: verdict.arithmetic,
-      next: repairLinks(),
+      next: linkAdvice(),
     })
   return refusalOn(host, {
     message: `${host} ${what}, because too few of the other members are healthy`,

@@ -1,4 +1,4 @@
-import { DeployError } from '#base/errors.ts'
+import { withFacts } from '#base/errors.ts'
 import type { Problem } from '#engine/problem.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
@@ -24,7 +24,6 @@ export function checkRejoin(cluster: Cluster, name: NodeName, observed: Observed
   const hasQuorum = 1 + others.length - cutOff.length >= quorumOf(all.length)
   const { failure } = others.find(({ leads }) => leads) ?? (hasQuorum ? undefined : cutOff[0]) ?? {}
   if (failure === undefined) return undefined
-  const { code, host, message, tried, answered, next, exitCode } = failedLinkProblem(cluster, failure, observed).error
-  const explained = `${name} could not join again after a stop: ${message}`
-  return { error: new DeployError({ code, host, message: explained, tried, answered, next, exitCode }) }
+  const { error } = failedLinkProblem(cluster, failure, observed)
+  return { error: withFacts(error, { message: `${name} could not join again after a stop: ${error.message}` }) }
 }

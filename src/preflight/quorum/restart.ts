@@ -8,6 +8,7 @@ import { activeAlarms } from '#observe/active-alarms.ts'
 import { isHealthy, learners } from '#observe/members.ts'
 import { linkedVoters } from '#observe/network/failed-links.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
+import { linkAdvice } from '../link-advice.ts'
 import { checkRejoin } from './rejoin.ts'
 
 export type Stop = Pick<Change<ObservedState>, 'host' | 'what' | 'why' | 'takesDown'>
@@ -106,10 +107,6 @@ function allTogether(): string[] {
   ]
 }
 
-export function repairLinks(): string {
-  return `repair the links between the members first: ${suggest`diagnose`} looks for the cause`
-}
-
 type Because = Extract<Verdict, { kind: 'refused' }>['because'] | 'writes-have-stopped'
 
 const words: Record<Because, (name: string) => Headline & { next: string | string[] }> = {
@@ -136,7 +133,7 @@ const words: Record<Because, (name: string) => Headline & { next: string | strin
   'links-are-down': (name) => ({
     code: 'quorum-at-risk',
     message: `stopping ${name} would lose quorum, as the other members do not reach each other`,
-    next: repairLinks(),
+    next: linkAdvice(),
   }),
   'not-known': (name) => ({
     code: 'health-unknown',

@@ -1,5 +1,7 @@
 import type { OperationRecord } from '#engine/operation.ts'
 import type { ObservedState } from '#observe/state.ts'
+import { admit } from '#preflight/admit.ts'
+import { isQuorumLost, lostHosts, recoverAdvice } from '#preflight/quorum/lost.ts'
 import { awayIn, memberStates, waysOut } from '#preflight/unfinished.ts'
 import { unreachable } from '../connect.ts'
 import type { Session } from '../session.ts'
@@ -13,5 +15,10 @@ export async function waysOutNow(
 ): Promise<string[]> {
   const canAbort = !(await isTooLateToAbort(session, record, observed))
   if (observed === undefined) return waysOut(record, unreachable(session.connections), { canAbort })
-  return waysOut(record, awayIn(observed), { canAbort, members: memberStates(session.cluster, observed) })
+  const { cluster } = session
+  const members = memberStates(cluster, observed)
+  const needsRecovery =
+    isQuorumLost(cluster, observed) && admit({ command: 'recover' }, record, members.stateOf).does !== 'refuse'
+  const ifQuorumIsLost = needsRecovery ? recoverAdvice(lostHosts(cluster, observed)) : undefined
+  return waysOut(record, awayIn(observed), { canAbort, members, ifQuorumIsLost })
 }

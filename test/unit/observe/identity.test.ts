@@ -83,7 +83,7 @@ test.each<[string, Cluster, ObservedState, string[]]>([
     [
       "node3 has a copy of node1's data, and runs as that member",
       'etcd-deploy exec --sudo --on node3 -- systemctl stop etcd',
-      'etcd-deploy exec --sudo --on node1 -- systemctl restart etcd',
+      'writes stop during this restart: etcd-deploy exec --sudo --on node1 -- systemctl restart etcd',
       'etcd-deploy member replace node3',
     ],
   ],

@@ -54,7 +54,7 @@ export function lostMembers(
  * Like `lostMembers`, but returns none if stopped members can bring the quorum back. Only their databases show whether
  * the lost hosts had a vote already.
  */
-export async function lostWithQuorum(
+export async function lostUnlessQuorumCanReturn(
   context: ObserveContext,
   recorded: Pick<Restoration, 'clusterId' | 'onHost' | 'gone'>,
   store: Store,

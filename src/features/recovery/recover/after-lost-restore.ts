@@ -4,7 +4,7 @@ import { reached, reachedHosts } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { checkUnfinished, recordedOperation } from '#preflight/unfinished.ts'
 import type { Session } from '#session/session.ts'
-import { checkNoneLost, lostWithQuorum } from '../on-hosts/lost-members.ts'
+import { checkNoneLost, lostUnlessQuorumCanReturn } from '../on-hosts/lost-members.ts'
 import { namedGone } from '../restore/gone.ts'
 import { restorationOf } from '../restore/recorded.ts'
 import type { BeforeRestore } from '../restore/run.ts'
@@ -24,7 +24,7 @@ export async function isAfterLostRestore(
   const record = own ?? (await recordedOperation(state, observed))
   if (record === undefined || restorationOf(record).onHost === undefined) return false
   const recorded = restorationOf(record)
-  const lost = await lostWithQuorum(session, recorded, store, observed)
+  const lost = await lostUnlessQuorumCanReturn(session, recorded, store, observed)
   if (lost.length === 0) {
     if (own === undefined) refuse(session, checkUnfinished(record, undefined, observed))
     return false

@@ -12,7 +12,7 @@ import type { PkiStore } from '#pki/store.ts'
 import { confirmedIf, type Verdict } from '#session/operation/claims.ts'
 import type { Session } from '#session/session.ts'
 import { sourceWord } from '../claim.ts'
-import { lostWithQuorum } from '../on-hosts/lost-members.ts'
+import { lostUnlessQuorumCanReturn } from '../on-hosts/lost-members.ts'
 import { recoverName } from '../operation-names.ts'
 import { copyPath } from './copy-database.ts'
 import { restorationOf, type Restoration } from './recorded.ts'
@@ -37,7 +37,7 @@ export async function confirmRestoration(
   const gone = claimed.gone.flatMap((member) => ownMember(cluster, store, member))
   const args = { ...claimed, gone, survivors: stillServing(cluster, claimed, observed) ?? claimed.survivors }
   // The plan refuses, or begins a new recovery with all its checks and questions.
-  if ((await lostWithQuorum(session, args, store, observed)).length > 0) return { args: { ...args, from } }
+  if ((await lostUnlessQuorumCanReturn(session, args, store, observed)).length > 0) return { args: { ...args, from } }
   if (!gone.every(({ name }) => typed.gone.includes(name))) return { lacks: [] }
   const reading = { observed, own: { ...claim, args }, suspended: undefined, asked: [] }
   if (situationOf(session, reading, store, undefined).settled === undefined) return { args }

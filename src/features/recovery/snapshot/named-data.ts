@@ -12,7 +12,7 @@ import { readSnapshot } from '#features/past/api.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { LockDecision } from '../locks/announce.ts'
 import type { HostFile } from '../on-hosts/host-file.ts'
-import { checkNoneLost, lostWithQuorum } from '../on-hosts/lost-members.ts'
+import { checkNoneLost, lostUnlessQuorumCanReturn } from '../on-hosts/lost-members.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
 import { uploadOnce } from '../on-hosts/upload.ts'
 import { replaceName, restoreName } from '../operation-names.ts'
@@ -49,7 +49,7 @@ interface Restore extends Planning {
 /** The choice of `snapshot restore`: a file, a backup, or the data of a moment. */
 export async function namedData(planning: Planning, options: RestoreOptions, given: Given): Promise<Choice> {
   const { whole, found, session, settled, store } = planning
-  const lost = settled === undefined ? [] : await lostWithQuorum(whole, settled, store, found.observed)
+  const lost = settled === undefined ? [] : await lostUnlessQuorumCanReturn(whole, settled, store, found.observed)
   refuse(session, checkNoneLost(lost, found.observed))
   const local = await given.file?.(session)
   const now = { ...planning, options, named: namedGone(options), local }

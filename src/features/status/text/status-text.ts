@@ -1,6 +1,7 @@
 import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import { hashesText } from '#observe/integrity/hashes-text.ts'
+import { linkAdvice } from '#preflight/link-advice.ts'
 import { claimCaution, claimRemoval } from '#preflight/unfinished.ts'
 import type { StatusSection } from '#session/status-section.ts'
 import type { Colors } from '#ui/colors.ts'
@@ -76,14 +77,14 @@ function troubles(status: ClusterStatus, colors: Colors): string[] {
           : ''
     return markedLine('✖', from, `does not reach the peer port of ${to}${other}`, colors)
   })
-  const found = [...alarmLines(null, ofNoMember), ...lines, ...links, ...linkAdvice(status, colors)]
+  const found = [...alarmLines(null, ofNoMember), ...lines, ...links, ...brokenLinkLines(status, colors)]
   const guide = lostHostLines(status, colors)
   // Without quorum the cluster is down, so the way out comes first.
   return status.quorum.survives < 0 ? [...guide, ...found] : [...found, ...guide]
 }
 
-function linkAdvice({ quorum: { critical }, brokenLinks }: ClusterStatus, colors: Colors): string[] {
-  const repair = `    repair the links between the members: ${suggest`diagnose`} looks for the cause`
+function brokenLinkLines({ quorum: { critical }, brokenLinks }: ClusterStatus, colors: Colors): string[] {
+  const repair = `    ${linkAdvice()}`
   if (critical === undefined) return brokenLinks.length === 0 ? [] : [repair]
   const message = `the cluster does not survive the loss of ${critical.join(' or ')}, as the others do not reach each other`
   return [markedLine('✖', null, message, colors), repair]

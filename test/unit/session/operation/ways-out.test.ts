@@ -32,3 +32,10 @@ test.each<[string, ObservedHost, string]>([
   const next = await waysOutNow(sampleSession({ cluster: of }), record, { hosts })
   expect(next.at(-1)).toBe(`or, if the host of node3 is permanently lost: ${repairs}`)
 })
+
+test('without a quorum, no member can be repaired, so the way out is recover', async () => {
+  const hosts = new Map(Object.entries({ node1: stopped(of, 'node1'), node2: away, node3: away }))
+  const next = await waysOutNow(sampleSession({ cluster: of }), record, { hosts })
+  expect(next.at(-1)).toMatch(/: etcd-deploy recover --gone node2,node3$/)
+  expect(next.join()).not.toContain('member remove')
+})
