@@ -68,7 +68,8 @@ test('a new member is read and renewed with the login of each controller', long,
   const added = await asAna('member add', 'node3', '--yes')
   expect(added.code, eventText(added)).toBe(0)
   const [before, file] = [await certificates(), inventoryOf('nightly')]
-  const nightly = await run('nightly', ['maintain'])
+  // The hosts record the interval. The default of one day is too long for these certificates.
+  const nightly = await run('nightly', ['maintain', '--every', '1h'])
   expect(await renewedSince(before), eventText(nightly)).toEqual(hosts)
   expect([nightly.code, inventoryOf('nightly')], eventText(nightly)).toEqual([0, file])
   await expectDone(run('ben', ['start', '--on', 'node3']))
