@@ -78,7 +78,7 @@ export function failedLinkProblem(cluster: Cluster, { from, to, cause }: FailedL
     }`,
     tried,
     answered: answers[cause],
-    next: there === undefined || on === undefined ? [] : waysToOpen(there, on),
+    next: there === undefined || on === undefined ? [] : waysToOpen(from, there, on),
   })
 }
 
@@ -133,14 +133,14 @@ function hasItsAddress({ name, peer }: Node, observed: ObservedState): boolean {
 }
 
 /** etcd-deploy never changes a firewall; it only shows the command that opens the port. */
-function waysToOpen(there: Node, on: ReachedHost): string[] {
+function waysToOpen(from: NodeName, there: Node, on: ReachedHost): string[] {
   const opening = openingCommand(there, on)
   const port = `open TCP port ${there.peer.port} on ${there.name} for all members`
   if (opening !== undefined)
     return [`${port}; ${opening.firewall} is active there: ${opening.command}`, 'then run the same command again']
   if (on.firewall?.kind === 'none')
     return [
-      `${port}: no firewall is active on the host itself, so check the network between the hosts (security group, router)`,
+      `${port}: no firewall is active on ${there.name} itself, so check the outgoing rules on ${from}, and the network between the hosts (security group, router)`,
     ]
   return [`${port} (firewall, security group)`]
 }

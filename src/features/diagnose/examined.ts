@@ -20,7 +20,7 @@ export function examined(record: HostRecord): ExaminedHost {
     'log-suppressed': 'journald has dropped lines of etcd, because they came too fast',
     'log-level': "etcd's setting log-level hides its starts, stops and elections; remove the setting",
     'system-log': 'only the newest boots, jobs and messages of the kernel were read',
-    ports: 'the client ports of the other members could not be tested',
+    ports: 'the ports of the other members could not be tested',
     wal: 'the WAL could not be read',
     history: 'the history of etcd-deploy could not be read',
   }

@@ -31,7 +31,8 @@ export type FindingCode =
   | 'large-delete' | 'key-leak' | 'compaction-stopped' | 'free-pages' | 'compaction-pause' | 'defragmentation'
   | 'login-storm' | 'watchers' | 'connections' | 'lease-expiry' | 'leases-renewed' | 'clocks-differ' | 'out-of-memory'
   | 'member-crashed' | 'member-down' | 'member-stopped' | 'file-limit' | 'client-rejected' | 'peer-rejected' | 'alarm'
-  | 'requests-refused' | 'port-blocked' | 'other-cluster' | 'unexplained-warning' | 'no-cause-found'
+  | 'requests-refused' | 'port-blocked' | 'peer-port-blocked' | 'other-cluster' | 'unexplained-warning'
+  | 'no-cause-found'
 
 export interface FindingJson extends Suggesting {
   /** Never changes. docs/diagnose.md lists all codes. */

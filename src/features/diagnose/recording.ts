@@ -141,6 +141,8 @@ const hostSchema = z.object({
   usesPassword: z.boolean().optional(),
   /** The members without clients whose client port this host could not reach. */
   blockedPorts: list(is.name, 50).optional(),
+  /** The serving members whose peer port this host could not reach. Absent in recordings of 1.3.0 and earlier. */
+  blockedPeers: list(is.name, 50).optional(),
   events: list(eventSchema, 50_000),
   sample: sampleSchema.optional(),
   before: metricsSchema.optional(),

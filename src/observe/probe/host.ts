@@ -177,11 +177,26 @@ export function peerPortsProbes(
   return isNeeded ? [{ name: 'peer-ports', script: peersScriptFor(mode, others) }] : []
 }
 
-function peersScriptFor(mode: string, others: readonly Node[]): Script {
+export interface NamedPort {
+  name: NodeName
+  address: string
+  port: number
+}
+
+type PortsMode = 'names' | 'ports' | 'all'
+
+export function portsScript(mode: PortsMode, ports: readonly NamedPort[]): Script {
   return {
     text: peersScript,
-    args: [mode, ...others.flatMap(({ name, peer }) => [name, peer.address, String(peer.port)])],
+    args: [mode, ...ports.flatMap(({ name, address, port }) => [name, address, String(port)])],
   }
+}
+
+function peersScriptFor(mode: PortsMode, others: readonly Node[]): Script {
+  return portsScript(
+    mode,
+    others.map(({ name, peer }) => ({ name, ...peer })),
+  )
 }
 
 const hostScript = shellFile(import.meta.url, './read-host.sh')

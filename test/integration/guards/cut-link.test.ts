@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 
+import type { DiagnosisJson } from '#features/diagnose/model.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
@@ -60,7 +61,19 @@ test('a link that rejects connections in one direction is down', long, async () 
   await findLeader()
   const heal = await withRules(right, [`INPUT -s ${labHost(left).address} -p tcp --dport 2380 -j REJECT`])
   await expectEnd(site.run(['stop', '--on', middle, '--yes']), 3, /no link between/)
+  expect(await diagnosed()).toEqual([`${left} cannot connect to the peer port of ${right}`])
   await heal()
+})
+
+test('diagnose names a link that drops packets in one direction, and a blocked client port', long, async () => {
+  await findLeader()
+  await withRules(left, [`OUTPUT -d ${labHost(right).address} -p tcp --dport 2380 -j DROP`])
+  await withRules(middle, ['INPUT -p tcp --dport 2379 -m addrtype ! --src-type LOCAL -j DROP'])
+  await expectEnd(site.run(['stop', '--on', middle, '--yes']), 3, /etcd-deploy diagnose/)
+  expect(await diagnosed()).toEqual([
+    `${left} cannot connect to the peer port of ${right}`,
+    `clients cannot reach ${middle}`,
+  ])
 })
 
 test('a cut link between two others blocks no start, and its repair makes the cluster healthy', long, async () => {
@@ -108,6 +121,16 @@ test('if names no longer resolve, status warns, and no member is stopped', long,
   await expectEnd(site.run(['stop', '--on', 'node1', '--yes']), 3, /could not join again/)
   expect(await traces()).toEqual(before)
 })
+
+/** The present findings about the network and about paused hosts. A busy machine may add others. */
+async function diagnosed(): Promise<string[]> {
+  const { stdout } = await site.run(['diagnose', '--since', '15s'])
+  const { findings } = JSON.parse(stdout) as DiagnosisJson
+  return findings
+    .filter(({ code, ongoing }) => ongoing && /blocked|network-cut|packet-loss|host-paused/.test(code))
+    .map(({ message }) => message)
+    .toSorted((a, b) => b.localeCompare(a))
+}
 
 async function findLeader(): Promise<void> {
   await untilAllHealthy('node1')

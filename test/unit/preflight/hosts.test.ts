@@ -287,7 +287,9 @@ describe('up stops before any change because of', () => {
         .join('\n')
     }
     expect(next({ kind: 'ufw' })).toContain('ufw is active there: ufw allow 2379,2380/tcp')
-    expect(next({ kind: 'none' })).toContain('no firewall is active on the host itself')
+    expect(next({ kind: 'none' })).toContain(
+      'no firewall is active on node2 itself, so check the outgoing rules on node1',
+    )
     expect(next()).toBe('open TCP port 2380 on node2 for all members (firewall, security group)')
   })
 

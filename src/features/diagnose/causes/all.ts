@@ -33,6 +33,7 @@ import { networkCut } from './network/cut.ts'
 import { followerBehind } from './network/follower-behind.ts'
 import { packetLoss } from './network/loss.ts'
 import { otherCluster } from './network/other-cluster.ts'
+import { peerPortBlocked } from './network/peer-port-blocked.ts'
 import { peerRejected } from './network/peer-rejected.ts'
 import { portBlocked } from './network/port-blocked.ts'
 import { networkSlow } from './network/slow.ts'
@@ -56,6 +57,7 @@ export const causes: readonly Cause[] = [
   writeFlood,
   otherCluster,
   peerRejected,
+  peerPortBlocked,
   packetLoss,
   hostPaused,
   diskStall,

@@ -24,9 +24,9 @@ import { unreachableHosts } from '#session/stages/hosts-provider.ts'
 import { examined } from '../examined.ts'
 import { highest, ranked } from '../numbers.ts'
 import type { Gap, HostRecord, Recording } from '../recording.ts'
-import { readBlockedPorts } from './client-ports.ts'
 import { LogReader, type LogRequest } from './log.ts'
 import { readMetrics } from './metrics.ts'
+import { readBlockedPorts } from './ports.ts'
 import { readSample, sampleS, type Peers } from './sample.ts'
 import type { Source } from './source.ts'
 import { takingTurns, turns } from './turns.ts'
@@ -77,7 +77,7 @@ export async function collect(connected: Session, period: Period): Promise<Recor
     await readLogs(visits, { sinceMs, untilMs, names }, deadlineMs)
     return short
   })
-  await testClientPorts(visits)
+  await Promise.all([testClientPorts(visits), testPeerPorts(visits, sampled.fromMs)])
   const clusterIds = new Set(reachedHosts(observed).flatMap(([, { etcd }]) => etcd?.clusterId ?? []))
   const unstarted = unstartedVoters(await membersWithoutQuorum(session, observed))
   const hasRejected = visits.some(({ record }) => record.events.some(({ kind }) => kind === 'client-rejected'))
@@ -204,10 +204,28 @@ async function testClientPorts(visits: readonly Visit[]): Promise<void> {
   const unused = visits.filter(({ record }) => record.member === 'serves' && examined(record).hasClients === false)
   const testFrom = async ({ source, record, attempt }: Visit): Promise<void> => {
     const nodes = unused.map((each) => each.source.node).filter((node) => node !== source.node)
-    if (nodes.length > 0) record.blockedPorts = await attempt('ports', () => readBlockedPorts(source, nodes))
+    const ports = nodes.map(({ name, client }) => ({ name, ...client }))
+    // A refusal shows that the packets arrive.
+    if (ports.length > 0)
+      record.blockedPorts = await attempt('ports', () => readBlockedPorts(source, ports, ['open', 'refused']))
   }
   const served = visits.filter(({ record }) => record.member === 'serves')
   await Promise.all(served.slice(0, 3).map(testFrom))
+}
+
+/** Tests only the links between serving members that still complain about each other, for the same reason. */
+async function testPeerPorts(visits: readonly Visit[], sinceMs: number): Promise<void> {
+  const served = visits.filter(({ record }) => record.member === 'serves')
+  const misses = (one: HostRecord, other: HostRecord): boolean =>
+    one !== other &&
+    one.events.some(({ kind, peer, atMs }) => kind === 'peer-lost' && peer === other.name && atMs >= sinceMs)
+  const testFrom = async ({ source, record, attempt }: Visit): Promise<void> => {
+    const ports = served
+      .filter((other) => misses(record, other.record) || misses(other.record, record))
+      .map(({ source: { node } }) => ({ name: node.name, ...node.peer }))
+    if (ports.length > 0) record.blockedPeers = await attempt('ports', () => readBlockedPorts(source, ports, ['open']))
+  }
+  await Promise.all(served.map(testFrom))
 }
 
 function note(record: HostRecord, news: Partial<HostRecord>): void {

@@ -77,3 +77,11 @@ test('the timeline has one line for each restart, but still shows a crash', asyn
   expect(rolled).toEqual(['etcd was restarted', 'etcd was restarted', 'etcd was restarted'])
   expect(killed?.join()).toMatch(/etcd ended.*etcd started/)
 })
+
+test('a blocked peer port explains the packets that are lost on that link', async () => {
+  const recording = await recorded('packet-loss')
+  const hosts = recording.hosts.map((host) => (host.name === 'node1' ? { ...host, blockedPeers: ['node3'] } : host))
+  expect(conclude({ ...recording, hosts }).findings).toMatchObject([
+    { code: 'peer-port-blocked', message: 'node1 cannot connect to the peer port of node3' },
+  ])
+})

@@ -10,7 +10,15 @@ import { listText, msText } from '../../wording.ts'
 
 export const hostPaused: Cause = {
   finding: 'host-paused',
-  victimOf: ['cpu-starved', 'memory-pressure', 'disk-slow', 'disk-neighbour', 'packet-loss', 'file-limit'],
+  victimOf: [
+    'cpu-starved',
+    'memory-pressure',
+    'disk-slow',
+    'disk-neighbour',
+    'packet-loss',
+    'file-limit',
+    'peer-port-blocked',
+  ],
   find: (facts) => [...missed(facts), ...unnoticed(facts), ...mute(facts), ...suspended(facts)],
   next: () => [
     'look for a snapshot, a backup or a migration of the virtual machine at that time, and exempt it from those',

@@ -11,7 +11,7 @@ export const networkCut: Cause = {
   // oxfmt-ignore
   victimOf: [
     'packet-loss', 'network-slow', 'follower-behind', 'cpu-starved', 'memory-pressure', 'host-paused', 'file-limit',
-    'connections', 'peer-rejected', 'other-cluster',
+    'connections', 'peer-rejected', 'other-cluster', 'peer-port-blocked',
   ],
   find(facts) {
     const missed = absencesIn(facts)

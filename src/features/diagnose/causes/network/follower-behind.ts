@@ -13,6 +13,7 @@ export const followerBehind: Cause = {
   victimOf: [
     'disk-slow', 'disk-neighbour', 'disk-stall', 'cpu-starved', 'memory-pressure', 'packet-loss', 'host-paused',
     'defragmentation', 'member-down', 'member-crashed', 'file-limit', 'peer-rejected', 'other-cluster',
+    'peer-port-blocked',
   ],
   find: (facts) => facts.hosts.flatMap((host) => [...lagging(facts, host), ...snapshots(facts, host)]),
   next: () => [

@@ -8,7 +8,7 @@ import { listText } from '../../wording.ts'
 
 export const packetLoss: Cause = {
   finding: 'packet-loss',
-  victimOf: ['member-down'],
+  victimOf: ['member-down', 'peer-port-blocked'],
   find: (facts) => [...present(facts), ...past(facts)],
   next: () => [
     `check the cable, the switch and the MTU; for the errors of the interfaces: ${suggest`exec -- ip -s link`}`,

@@ -5,7 +5,7 @@ import { listText } from '../../wording.ts'
 export const portBlocked: Cause = {
   finding: 'port-blocked',
   isLatent: true,
-  victimOf: ['network-cut', 'host-paused', 'file-limit'],
+  victimOf: ['network-cut', 'peer-port-blocked', 'host-paused', 'file-limit'],
   find: ({ hosts, now }) =>
     hosts.flatMap(({ name }): Suspect[] => {
       const failed = hosts.filter(({ blockedPorts }) => blockedPorts?.includes(name)).map((host) => host.name)
