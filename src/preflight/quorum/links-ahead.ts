@@ -1,7 +1,7 @@
 import { withFacts } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
-import type { Cluster } from '#inventory/model.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '#observe/data/member-data.ts'
 import { isHealthy } from '#observe/members.ts'
@@ -32,11 +32,20 @@ function withMembersBack(cluster: Cluster, observed: ObservedState): ObservedSta
   return reachedHosts(observed)
     .filter(([name, on]) => !isHealthy(on) && on.apart === undefined && hasWholeMember(clusterOn(cluster, name), on))
     .reduce(
-      (state, [name]) =>
-        withHost(state, name, ({ etcd = unread }) => ({
+      (state, [name, on]) =>
+        withHost(on.process === undefined ? state : withoutTestsOf(name, state), name, ({ etcd = unread }) => ({
           // The connections that it lacks now may come with its quorum.
           etcd: { ...etcd, healthy: true, trouble: '', peerConnections: [] },
         })),
       observed,
     )
+}
+
+/** A member that hangs accepts no connections. That looks like a firewall, but ends with its restart. */
+function withoutTestsOf(name: NodeName, observed: ObservedState): ObservedState {
+  return reachedHosts(observed).reduce(
+    (state, [host, { peerPorts = [] }]) =>
+      withHost(state, host, () => ({ peerPorts: new Map([...peerPorts].filter(([to]) => to !== name)) })),
+    observed,
+  )
 }

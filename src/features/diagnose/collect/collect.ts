@@ -215,7 +215,7 @@ async function testClientPorts(visits: readonly Visit[]): Promise<void> {
 
 /** Tests only the links between serving members that still complain about each other, for the same reason. */
 async function testPeerPorts(visits: readonly Visit[], sinceMs: number): Promise<void> {
-  const served = visits.filter(({ record }) => record.member === 'serves')
+  const served = visits.filter(({ record }) => record.after?.figures.hasLeader === 1)
   const misses = (one: HostRecord, other: HostRecord): boolean =>
     one !== other &&
     one.events.some(({ kind, peer, atMs }) => kind === 'peer-lost' && peer === other.name && atMs >= sinceMs)

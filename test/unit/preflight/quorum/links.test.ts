@@ -6,6 +6,7 @@ import { statusText } from '#features/status/text/status-text.ts'
 import { successorsOf } from '#observe/members.ts'
 import type { ObservedState, PeerPort, PeerReached, ReachedHost } from '#observe/state.ts'
 import { peerLinkProblems } from '#preflight/peer-links.ts'
+import { checkLinksAhead } from '#preflight/quorum/links-ahead.ts'
 import { checkQuorumToRemove } from '#preflight/quorum/members.ts'
 import { guard, guardLinks } from '#preflight/quorum/restart.ts'
 import { arithmeticWithout } from '#steps/stop.ts'
@@ -45,6 +46,14 @@ describe('the quorum check', () => {
     expect(arithmeticWithout(three, state, new Set(['node1']))).toContain('no link between node2 and node3')
     expect(checkQuorumToRemove(three, { id: 'a1', name: 'node1' }, state)).toHaveLength(1)
     expect(checkQuorumToRemove(three, { id: 'b2', name: 'node2' }, state)).toEqual([])
+  })
+
+  test.each<PeerPort>(['blocked', 'refused'])('lets a hanging member restart, whose port is %s', (port) => {
+    const node3 = { etcd: etcd(three, 'node3', { healthy: false, status: undefined }) }
+    const refusals = (node2: Partial<ReachedHost>): Problem[] =>
+      checkLinksAhead(three, observed({ node1: finds('node3', port), node2, node3 }), () => names.map(stop))
+    expect(refusals(finds('node3', port))).toEqual([])
+    expect(refusals(finds('node1', port))).toHaveLength(1)
   })
 
   test('keeps the leader if a member has connections, but none to one peer', () => {

@@ -3,7 +3,8 @@ import type { Cause, Suspect } from '../../cause.ts'
 /** The logs alone make one cut link look like a paused host, or like packet loss. */
 export const peerPortBlocked: Cause = {
   finding: 'peer-port-blocked',
-  victimOf: ['file-limit'],
+  // A member may end between the sample and the test of its port.
+  victimOf: ['file-limit', 'member-crashed', 'member-stopped'],
   find: ({ hosts, now }) =>
     hosts.flatMap(({ name, blockedPeers = [] }) =>
       blockedPeers.map((peer): Suspect => ({
