@@ -20,6 +20,7 @@ export function reportText(report: Report): string {
   return [
     aboutText(report),
     ...section('Seconds: median (least–most)', secondsTable(measured)),
+    ...section('CPU seconds: controller + all hosts', tableByTool(measured, cpuText)),
     ...section('Targets', verdictTable(report)),
     ...section('Cost on the controller, and bytes to and from each host', costTable(measured)),
     ...section('Processes and threads started on one host', processesTable(measured)),
@@ -43,6 +44,10 @@ function section(title: string, text: string | undefined): string[] {
 
 export function secondsTable(measured: readonly Measured[]): string | undefined {
   return tableByTool(measured, ({ seconds }) => figureText(seconds))
+}
+
+function cpuText({ cpuSeconds, hostsCpuSeconds }: Measured): string {
+  return `${cpuSeconds.toFixed(2)} + ${numberText(hostsCpuSeconds, 2)}`
 }
 
 function processesTable(measured: readonly Measured[]): string | undefined {

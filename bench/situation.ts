@@ -2,6 +2,7 @@ import { mkdtemp } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { hostOutput, labReset, nodes } from '../test/lab/lab.ts'
+import { hostsCpuSeconds } from './hosts-cpu.ts'
 import { measure, type Cost } from './measure.ts'
 import { figure, median, medians, type Figure } from './median.ts'
 import { eventsIn, freshPhasesOf, lookPhasesOf, rotatePhasesOf, summaryIn, type Phases } from './profile.ts'
@@ -23,6 +24,8 @@ export interface Measured extends Link {
   work: Work
   seconds: Figure
   cpuSeconds: number
+  /** The CPU time of all hosts together, with that of etcd. */
+  hostsCpuSeconds?: number
   memoryMiB: number
   /** The processes and threads that the first host has started, with those of the SSH login. */
   processes?: number
@@ -85,6 +88,7 @@ interface Sample {
   tool: Tool
   work: Work
   cost: Cost
+  hostsCpu: number
   processes: number
   bytes: { sent: number; received: number } | undefined
   stdout: string
@@ -99,10 +103,14 @@ async function sampleOf(tool: Tool, work: Work, site: Site): Promise<Sample | un
     await measure(command, site.folder)
   }
   site.ways.bytes()
+  const names = site.ways.hosts.map(({ name }) => name)
+  const cpuBefore = await hostsCpuSeconds(names)
   const [first, before] = [await lastPid(), await lastPid()]
   const { cost, stdout } = await measure(command, site.folder)
   const ofReading = before - first
-  return { tool, work, cost, bytes: site.ways.bytes(), stdout, processes: (await lastPid()) - before - ofReading }
+  const processes = (await lastPid()) - before - ofReading
+  const hostsCpu = (await hostsCpuSeconds(names)) - cpuBefore
+  return { tool, work, cost, bytes: site.ways.bytes(), stdout, processes, hostsCpu }
 }
 
 async function lastPid(): Promise<number> {
@@ -119,6 +127,7 @@ function measured(same: readonly Sample[], { tool, work, bytes, stdout }: Sample
     work,
     seconds: figure(same.map(({ cost }) => cost.seconds)),
     cpuSeconds: median(same.map(({ cost }) => cost.cpuSeconds)),
+    hostsCpuSeconds: median(same.map(({ hostsCpu }) => hostsCpu)),
     memoryMiB: median(same.map(({ cost }) => cost.memoryMiB)),
     processes: median(same.map(({ processes }) => processes)),
     ...(bytes && { sentMiB: mib(bytes.sent), receivedMiB: mib(bytes.received) }),
