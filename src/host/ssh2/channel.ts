@@ -8,7 +8,7 @@ import type { Attempt } from '../shell/failures.ts'
 import { connectionLost } from '../shell/failures.ts'
 import type { Ending, Process } from '../shell/process.ts'
 import type { Client } from './client.ts'
-import { startCommand } from './session-channel.ts'
+import { startCommand } from './internals.ts'
 import type { Sessions } from './sessions.ts'
 
 /** Starts a command in its own session. If sshd allows no more sessions at the moment, waits for another one to end. */

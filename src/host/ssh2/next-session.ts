@@ -1,6 +1,6 @@
 import type { Client, ClientChannel } from 'ssh2'
 
-import { isOpen, openSession } from './session-channel.ts'
+import { isOpen, openSession } from './internals.ts'
 
 /** The session of the next command. It is opened early, because this takes a round trip. No process runs in it. */
 export interface NextSession {

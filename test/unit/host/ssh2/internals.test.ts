@@ -1,0 +1,98 @@
+import { KeyObject, randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { connect, type AddressInfo } from 'node:net'
+import { buffer } from 'node:stream/consumers'
+
+import ssh2 from 'ssh2'
+import { expect, onTestFinished, test, vi } from 'vitest'
+
+import { openSession, savePacketWork, saveRoundTrips, startCommand } from '#host/ssh2/internals.ts'
+import { hostKey } from '../ssh-server.ts'
+
+const rsa = ssh2.utils.generateKeyPairSync('rsa', { bits: 2048 })
+
+test.each([
+  ['Ed25519', hostKey()],
+  ['RSA', rsa],
+])('a login with a key of type %s signs at once, and does not wait for the start of authentication', async (_, key) => {
+  const authorized = ssh2.utils.parseKey(key.private) as ssh2.ParsedKey
+  const attempts: string[] = []
+  const server = new ssh2.Server({ hostKeys: [hostKey().private] }, (connection) => {
+    const { _protocol: protocol } = connection as unknown as { _protocol: { serviceAccept: () => void } }
+    protocol.serviceAccept = () => {}
+    connection.on('error', () => {})
+    connection.on('authentication', (login) => {
+      const { method } = login
+      if (method !== 'publickey' || login.signature === undefined || login.blob === undefined) {
+        attempts.push(`${method} without a signature`)
+        return login.reject()
+      }
+      const isRight = authorized.verify(login.blob, login.signature, login.hashAlgo)
+      attempts.push(`${method}, ${isRight ? 'right' : 'wrong'} signature`)
+      if (isRight) login.accept()
+      else login.reject()
+    })
+  })
+  server.listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const sock = connect((server.address() as AddressInfo).port, '127.0.0.1')
+  const client = new ssh2.Client()
+  onTestFinished(() => {
+    client.end()
+    server.close()
+  })
+  client.connect({
+    sock,
+    username: 'root',
+    authHandler: (_methods, _partial, next) => next({ type: 'publickey', username: 'root', key: authorized }),
+  })
+  saveRoundTrips(client)
+  await once(client, 'ready')
+  expect(attempts).toEqual(['publickey, right signature'])
+})
+
+test('packets use prepared keys and share a write to the socket, also after a new exchange of keys', async () => {
+  const connected = Promise.withResolvers<ssh2.Connection>()
+  const server = new ssh2.Server({ hostKeys: [hostKey().private] }, (connection) => {
+    connection.on('error', () => {})
+    connection.on('authentication', (login) => login.accept())
+    connection.on('session', (accept) =>
+      accept().on('exec', (start) => {
+        const channel = start()
+        channel.pipe(channel)
+      }),
+    )
+    connected.resolve(connection)
+  })
+  server.listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const sock = connect((server.address() as AddressInfo).port, '127.0.0.1')
+  const client = new ssh2.Client()
+  onTestFinished(() => {
+    client.end()
+    server.close()
+  })
+  client.connect({ sock, username: 'root' })
+  savePacketWork(client)
+  await once(client, 'ready')
+
+  const expectCheapEcho = async (): Promise<void> => {
+    const { _protocol: protocol } = client as unknown as { _protocol: Record<string, Record<string, unknown>> }
+    expect(protocol['_cipher']?.['_encKey']).toBeInstanceOf(KeyObject)
+    expect(protocol['_decipher']?.['_decipherKey']).toBeInstanceOf(KeyObject)
+    const session = await openSession(client)
+    const writes = [vi.spyOn(sock, '_write'), vi.spyOn(sock, '_writev')].map((spy) => spy.mockClear())
+    const sent = randomBytes(256 * 1024)
+    startCommand(client, session, 'cat', () => {})
+    session.write(sent)
+    // One for the command, and one for the eight packets of data
+    expect(writes.reduce((sum, spy) => sum + spy.mock.calls.length, 0)).toBe(2)
+    session.end()
+    expect(sent.equals(await buffer(session))).toBe(true)
+  }
+  await expectCheapEcho()
+  const exchanged = once(client, 'handshake')
+  ;(await connected.promise).rekey()
+  await exchanged
+  await expectCheapEcho()
+})
