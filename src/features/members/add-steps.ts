@@ -96,15 +96,10 @@ export const startNewMember: EtcdStep = {
   next: (desired, observed) => {
     const node = newMember(desired)
     const member = node && desired.members.get(node.name)
-    if (
-      node === undefined ||
-      member === undefined ||
-      entryOf(desired, observed) === undefined ||
-      serves(desired, observed)
-    )
-      return []
+    const entry = entryOf(desired, observed)
+    if (node === undefined || member === undefined || entry === undefined || serves(desired, observed)) return []
     const { cluster } = desired
-    const isLearner = joinsAsLearner(cluster)
+    const { isLearner } = entry
     return [
       hostChange(node.name, {
         what: 'start the member',

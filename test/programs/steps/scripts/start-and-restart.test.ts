@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdir, readFile, readdir, rename, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, readdir, rename, symlink, truncate, writeFile } from 'node:fs/promises'
 import { connect, createServer, type AddressInfo } from 'node:net'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
@@ -261,6 +261,28 @@ describe.skipIf(process.platform !== 'linux')(
     })
   },
 )
+
+describe.skipIf(process.platform !== 'linux')('a learner that is not ready', () => {
+  test.each([
+    { has: 'has installed a snapshot', files: ['db', '2-6.snap'], restarts: 1 },
+    { has: 'has not installed its snapshot yet', files: ['db', '2-6.snap', '6.snap.db'], restarts: 0 },
+    { has: 'has no snapshot', files: ['db'], restarts: 0 },
+    { has: 'loads a large snapshot', files: ['db', '2-6.snap'], bytes: 2 ** 30, restarts: 0 },
+  ])('and $has gets $restarts restarts', async ({ files, bytes, restarts }) => {
+    const data = join(folder, 'data')
+    await mkdir(join(data, 'member/snap'), { recursive: true })
+    for (const file of files) await writeFile(join(data, 'member/snap', file), '')
+    await truncate(join(data, 'member/snap/db'), bytes)
+    await writeFile(join(folder, 'pid'), await processWith('', { ETCD_DATA_DIR: data }))
+    await writeFile(join(folder, 'state'), 'activating')
+    await writeFile(join(folder, 'queued-after'), restarts === 0 ? '1.5' : '10')
+    const { code, states } = withStates(
+      await runHere({ text: startLearner, args: memberArguments() }, join(folder, 'bin')),
+    )
+    expect([code, states.at(-1)]).toEqual([0, 'healthy'])
+    expect(await calls(/systemctl restart/)).toHaveLength(restarts)
+  })
+})
 
 /** Starts a process with these listen URLs in its environment. It does not really listen. */
 async function processWith(listens: string, more: Record<string, string> = {}): Promise<string> {
