@@ -88,6 +88,7 @@ function situationsOf({ only, rttMs, peers }: Options): Situation[] {
   const tools = far.filter((tool) => tool !== 'pyinfra')
   const plain = rttMs.map((each) => ({ hosts: 3, rttMs: each, works: wanted, tools: each === 0 ? all : far }))
   const others: Partial<Record<Part, Situation>> = {
+    sudo: { hosts: 3, rttMs: 0, withSudo: true, works: ['fresh'], tools },
     gigabit: { hosts: 3, rttMs: 0, uplinkMbit: 1000, works: ['fresh'], tools },
     five: { hosts: 5, rttMs: 0, works: ['fresh', 'noop'], tools: tools.filter((tool) => tool !== 'shell packed') },
     thin: { hosts: 3, rttMs: 20, uplinkMbit: 20, works: ['fresh'], tools },

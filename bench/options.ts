@@ -3,8 +3,8 @@ import { parseArgs } from 'node:util'
 import { LabError } from '../test/lab/process.ts'
 import { largeWorks, linkNames, type LinkName } from './large/rows.ts'
 
-/** The table of small clusters. The first five are work on one cluster, and the others need other hosts or links. */
-export const smallRows = ['fresh', 'noop', 'status', 'rotate', 'restart', 'gigabit', 'five'] as const
+/** The table of small clusters. The first six are work on one cluster, and the others need other hosts or links. */
+export const smallRows = ['fresh', 'noop', 'status', 'rotate', 'restart', 'replace', 'sudo', 'gigabit', 'five'] as const
 
 /** Everything that can be measured. */
 export const parts = [...smallRows, 'thin', 'steps', 'many', 'version', 'clients', ...largeWorks] as const

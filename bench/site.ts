@@ -11,6 +11,7 @@ export interface Site {
   /** The directory of the tool. Its inventory and certificates stay there between two pieces of work. */
   folder: string
   ways: Ways
+  withSudo?: true | undefined
   release: Release
   /** The programs of the tools that are written in Python. */
   bin: string
@@ -22,14 +23,15 @@ export const inventoryName = 'inventory.mjs'
 
 /** Creates the directory with an inventory for etcd-deploy. */
 export async function makeSite(site: Site, moreKeys: object = {}): Promise<Site> {
-  const { folder, ways, release } = site
+  const { folder, ways, release, withSudo } = site
+  const login = withSudo ? { user: 'ops', sudo: { password: { file: stateFiles.opsPassword } } } : { user: 'root' }
   await mkdir(folder, { recursive: true })
   const inventory = {
     cluster: 'bench',
     version: release.version,
     nodes: Object.fromEntries(ways.hosts.map(({ name, address, ssh }) => [name, { address, ssh }])),
-    ssh: { user: 'root', key: stateFiles.key, knownHosts: ways.knownHosts, agent: false, config: false },
-    binaries: { file: release.tarball },
+    ssh: { ...login, key: stateFiles.key, knownHosts: ways.knownHosts, agent: false, config: false },
+    binaries: withSudo ? { folder: release.folder } : { file: release.tarball },
     ...moreKeys,
   }
   await writeFile(join(folder, inventoryName), `export default ${JSON.stringify(inventory)}\n`)

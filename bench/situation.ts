@@ -59,7 +59,7 @@ export async function measureSituation(situation: Situation, bench: Bench): Prom
         await labReset(names)
         // With a new directory the other tools, too, begin without certificates.
         const folder = await mkdtemp(join(bench.folder, `${tool}-`))
-        const site = await makeSite({ ...bench, ways, folder })
+        const site = await makeSite({ ...bench, ways, folder, withSudo: link.withSudo })
         for (const work of works.filter((each) => each === 'fresh' || wanted.includes(each))) {
           const sample = await sampleOf(tool, work, site)
           if (sample === undefined || !wanted.includes(work)) continue
@@ -80,8 +80,8 @@ export async function measureSituation(situation: Situation, bench: Bench): Prom
   })
 }
 
-export function linkText({ rttMs, uplinkMbit }: Link): string {
-  return `${rttMs} ms${uplinkMbit === undefined ? '' : `, ${uplinkMbit} Mbit/s up`}`
+export function linkText({ rttMs, uplinkMbit, withSudo }: Link): string {
+  return `${rttMs} ms${uplinkMbit === undefined ? '' : `, ${uplinkMbit} Mbit/s up`}${withSudo ? ', sudo' : ''}`
 }
 
 interface Sample {
@@ -102,6 +102,8 @@ async function sampleOf(tool: Tool, work: Work, site: Site): Promise<Sample | un
     // The first run stores the state.
     await measure(command, site.folder)
   }
+  // As in any cluster in use, the leader then lacks its first entries, and sends a snapshot to a new member.
+  if (work === 'replace') await hostOutput('node1', 'for n in $(seq 120); do etcdctl put key/$n value; done')
   site.ways.bytes()
   const names = site.ways.hosts.map(({ name }) => name)
   const cpuBefore = await hostsCpuSeconds(names)

@@ -45,7 +45,8 @@ Of [the other tools](../bench/peers), \`shell\` is a script that works in parall
 - **noop** repeats that command with nothing to change; \`shell\` only logs in. **shared noop**, if measured, is the same with shared state.
 - **status** is one \`etcdctl endpoint status --cluster\` for \`shell\`.
 - **rotate** renews all certificates, without a restart.
-- **restart** restarts one member at a time.
+- **restart** restarts one member at a time. **replace** gives one member new data from the leader's snapshot.
+- With **sudo**, etcd-deploy needs a sudo password, and sends the binaries from a directory.
 
 ## Large databases
 

@@ -42,7 +42,7 @@ export function verdicts({ measured, many, versionSeconds }: Results): Verdict[]
 interface Target extends Link {
   /** Three by default. */
   hosts?: number
-  work: Exclude<Work, 'shared noop'>
+  work: Exclude<Work, 'replace' | 'shared noop'>
   /** The time is compared with the fastest of these. */
   against: readonly { tool: Tool; work: Work }[]
   called: string
@@ -51,10 +51,15 @@ interface Target extends Link {
 
 const shells = (['shell', 'shell packed'] as const).map((tool) => ({ tool, work: 'fresh' as const }))
 
+const rerun = { against: [{ tool: 'etcd-deploy', work: 'noop' }], called: 'noop' } as const
+
 const targets: readonly Target[] = [
+  { work: 'fresh', rttMs: 0, against: shells, called: 'shell', limit: 1.2 },
+  { work: 'fresh', rttMs: 0, withSudo: true, against: shells, called: 'shell as root', limit: 1.7 },
   { work: 'fresh', rttMs: 0, uplinkMbit: 1000, against: shells, called: 'shell', limit: 1.15 },
   { work: 'fresh', rttMs: 100, against: shells, called: 'shell', limit: 1 },
   { work: 'fresh', hosts: 5, rttMs: 0, against: shells, called: 'shell on five hosts', limit: 1.3 },
+  { work: 'rotate', rttMs: 0, ...rerun, limit: 2.3 },
   ...[0, 100].flatMap((rttMs): Target[] => [
     {
       work: 'noop',
@@ -63,17 +68,14 @@ const targets: readonly Target[] = [
       called: 'a login on each host',
       limit: rttMs === 0 ? 1.8 : 1.3,
     },
-    { work: 'status', rttMs, against: [{ tool: 'etcd-deploy', work: 'noop' }], called: 'noop', limit: 1.3 },
+    { work: 'status', rttMs, ...rerun, limit: rttMs === 0 ? 1.3 : 1.15 },
     { work: 'rotate', rttMs, against: [{ tool: 'pyinfra', work: 'rotate' }], called: 'pyinfra', limit: 1 },
     { work: 'restart', rttMs, against: [{ tool: 'pyinfra', work: 'restart' }], called: 'pyinfra', limit: 1 },
   ]),
 ]
 
 function ratio(measured: readonly Measured[], { work, against, called, limit, ...link }: Target): Verdict[] {
-  const same = measured.filter(
-    ({ hosts, rttMs, uplinkMbit }) =>
-      hosts === (link.hosts ?? 3) && rttMs === link.rttMs && uplinkMbit === link.uplinkMbit,
-  )
+  const same = measured.filter((each) => each.hosts === (link.hosts ?? 3) && linkText(each) === linkText(link))
   const secondsOf = (by: { tool: Tool; work: Work }): number[] =>
     same.flatMap((each) => (each.tool === by.tool && each.work === by.work ? [each.seconds.median] : []))
   const [ours] = secondsOf({ tool: 'etcd-deploy', work })
@@ -92,9 +94,9 @@ function processVerdict(measured: Measured): Verdict[] {
   return [verdict(`${work}, on one host`, processes, { limit, unit: 'processes', why: whys.processes })]
 }
 
-/** True for three hosts without a limited uplink. */
-export function isPlain({ hosts, uplinkMbit }: Measured): boolean {
-  return hosts === 3 && uplinkMbit === undefined
+/** True for three hosts without a limited uplink or sudo. */
+export function isPlain({ hosts, uplinkMbit, withSudo }: Measured): boolean {
+  return hosts === 3 && uplinkMbit === undefined && withSudo === undefined
 }
 
 function verdict(what: string, value: number, rest: Pick<Verdict, 'limit' | 'unit' | 'why'>): Verdict {

@@ -6,7 +6,7 @@ import type { Peer } from './options.ts'
 import { inventoryName, type Site } from './site.ts'
 
 /** The kinds of work on one cluster, in this order. The last one adds shared state to the cluster. */
-export const works = ['fresh', 'noop', 'status', 'rotate', 'restart', 'shared noop'] as const
+export const works = ['fresh', 'noop', 'status', 'rotate', 'restart', 'replace', 'shared noop'] as const
 export type Work = (typeof works)[number]
 export type Tool = 'etcd-deploy' | Peer
 
@@ -14,7 +14,7 @@ export type Tool = 'etcd-deploy' | Peer
 export function commandFor(tool: Tool, work: Work, site: Site): Command | undefined {
   if (tool === 'etcd-deploy') return ownCommand(ownArguments[work], site)
   if (tool === 'released') return ownCommand(ownArguments[work], { ...site, program: site.released })
-  if (work === 'shared noop') return undefined
+  if (work === 'replace' || work === 'shared noop') return undefined
   if (work === 'status' && tool !== 'shell') return undefined
   // Compressed or not, the other work is the same.
   if (work !== 'fresh' && tool === 'shell packed') return undefined
@@ -54,4 +54,5 @@ const ownArguments: Record<Work, string[]> = {
   status: ['status', '--json'],
   rotate: ['rotate-certs', '--yes', '--json'],
   restart: ['restart', '--yes', '--json'],
+  replace: ['member', 'replace', 'node3', '--yes', '--json', '-i'],
 }

@@ -29,6 +29,8 @@ export interface Link {
   uplinkMbit?: number
   /** Only with a round-trip time. */
   downlinkMbit?: number
+  /** etcd-deploy logs in with a sudo password, and sends the binaries from a directory. The scripts stay root. */
+  withSudo?: true
 }
 
 /** Connects directly if the hosts are near, otherwise through relays. */

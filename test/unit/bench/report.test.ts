@@ -20,6 +20,7 @@ const measured = [
 test('each target is met or missed, and targets without a measurement are left out', () => {
   const again = [took('etcd-deploy', 'noop', 0, 0.6), took('shell', 'noop', 0, 0.4)]
   expect(verdicts({ measured: [...measured, ...again] }).map(({ what, isWithin }) => [what, isWithin])).toEqual([
+    ['fresh, 0 ms, against shell', true],
     // Against the faster of the two scripts.
     ['fresh, 100 ms, against shell', false],
     ['noop, 0 ms, against a login on each host', true],
