@@ -7,6 +7,14 @@ import { amountOf, listText } from '../wording.ts'
 /** Fewer failures in a sample are normal, as of a client that finds its lease expired. */
 export const leastFailures = 5
 
+/** A backup job or another command may run during the sample. Each of its calls is a process, so it makes few. */
+const mostOwnCalls = 20
+
+/** With a password, our scripts try each call without a login first. Only clients write much, or have a wrong password. */
+export function mayBeOurs({ usesPassword }: HostRecord, { method, status }: Failure): boolean {
+  return usesPassword === true && status === 'InvalidArgument' && !['Put', 'Txn', 'Authenticate'].includes(method)
+}
+
 /** The requests that have failed during the sample, the most frequent first. */
 export function sampledFailures({ hosts }: Facts): Failure[] {
   const grown = hosts.flatMap((host) =>
@@ -14,7 +22,7 @@ export function sampledFailures({ hosts }: Facts): Failure[] {
       const earlier = host.before?.failures
       const same = earlier?.find(({ method, status }) => method === failure.method && status === failure.status)
       const count = earlier === undefined ? 0 : failure.count - (same?.count ?? 0)
-      return count > 0 ? [{ ...failure, count }] : []
+      return count > (mayBeOurs(host, failure) ? mostOwnCalls : 0) ? [{ ...failure, count }] : []
     }),
   )
   return ranked(grown, ({ count }) => count)

@@ -119,6 +119,7 @@ test.each<[string, (recording: Recording) => unknown, string[]]>([
 test.each([
   ['Range', true, []],
   ['Put', true, ['requests-refused node1']],
+  ['Authenticate', true, ['requests-refused node1']],
   ['Range', false, ['requests-refused node1']],
 ])('earlier calls of %s without a login, if our scripts use a password: %s', async (method, usesPassword, expected) => {
   const recording = await recorded('idle')
@@ -128,6 +129,38 @@ test.each([
     Object.assign(metrics ?? {}, { failures: [{ method, status: 'InvalidArgument', count: 100 }] })
   Object.assign(first.after?.figures ?? {}, { startedAtS: recording.sinceMs / 1000 })
   expect(found(recording)).toEqual(expected)
+})
+
+test.each([
+  [10, true, []],
+  [200, true, ['requests-refused node1']],
+  [10, false, ['requests-refused node1']],
+])(
+  '%d calls without a login in the sample, if our scripts use a password: %s',
+  async (count, usesPassword, expected) => {
+    const recording = await recorded('idle')
+    const [first = expect.fail()] = recording.hosts
+    first.usesPassword = usesPassword
+    Object.assign(first.before ?? {}, { failures: [] })
+    Object.assign(first.after ?? {}, { failures: [{ method: 'Status', status: 'InvalidArgument', count }] })
+    expect(found(recording)).toEqual(expected)
+  },
+)
+
+test.each([
+  [3, true, false],
+  [12, true, true],
+  [3, false, true],
+])('%d slow logins a second for 10 s, if our scripts use a password: %s', async (count, usesPassword, isStorm) => {
+  const recording = await withLog(every(1, 10, [1, 100, 'slow-answer', { operation: 'login', tookMs: 800, count }]))
+  for (const host of recording.hosts) host.usesPassword = usesPassword
+  expect(found(recording).includes('login-storm node1')).toBe(isStorm)
+})
+
+test('a few wrong passwords are a storm also if our scripts use a password', async () => {
+  const recording = await withLog(every(1, 10, [1, 100, 'login-failed', { count: 3 }]))
+  for (const host of recording.hosts) host.usesPassword = true
+  expect(found(recording)).toContain('login-storm node1')
 })
 
 function fail({ hosts: [first] }: Recording, status: string): void {

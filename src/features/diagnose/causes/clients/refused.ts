@@ -2,9 +2,15 @@ import type { Cause, Suspect } from '../../cause.ts'
 import { hostsOf, type Facts } from '../../facts.ts'
 import type { FailureJson } from '../../model.ts'
 import { sum } from '../../numbers.ts'
-import type { HostRecord } from '../../recording.ts'
 import { lengthMs, type Span } from '../../spans.ts'
-import { failureLines, failuresSinceStart, isRefusal, leastFailures, sampledFailures } from '../../symptoms/failures.ts'
+import {
+  failureLines,
+  failuresSinceStart,
+  isRefusal,
+  leastFailures,
+  mayBeOurs,
+  sampledFailures,
+} from '../../symptoms/failures.ts'
 
 export const requestsRefused: Cause = {
   finding: 'requests-refused',
@@ -36,11 +42,6 @@ function past(facts: Facts): Suspect[] {
   if (untilMs < facts.now.fromMs) return []
   const failures = young.flatMap((host) => failuresSinceStart(host).filter((failure) => !mayBeOurs(host, failure)))
   return suspects(failures, period, 'has refused requests since its start, at unknown times', 'possible')
-}
-
-/** With a password, our scripts try each call without a login first. Only clients write much. */
-function mayBeOurs({ usesPassword }: HostRecord, { method, status }: FailureJson): boolean {
-  return usesPassword === true && status === 'InvalidArgument' && !['Put', 'Txn'].includes(method)
 }
 
 function suspects(all: readonly FailureJson[], span: Span, what: string, certainty: Suspect['certainty']): Suspect[] {
