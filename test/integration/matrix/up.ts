@@ -2,7 +2,7 @@ import { expect } from 'vitest'
 
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput } from '../../lab/lab.ts'
-import { stoppedMembers, summaryOf } from '../support/run-events.ts'
+import { eventsOf, stoppedMembers, summaryOf } from '../support/run-events.ts'
 import { releasesOf, type Cell } from './cells.ts'
 import type { Controller } from './controller.ts'
 import { keptKey, urlsOf } from './expect-serving.ts'
@@ -11,7 +11,7 @@ import { pathsOf } from './places.ts'
 export async function formCluster(controller: Controller): Promise<void> {
   const { cell, members } = controller
   await controller.run('plan', ['--detailed-exitcode'], { codes: [4] })
-  expectCommands(await controller.call('up', ['--json']), freshCommands(cell))
+  const fresh = await controller.call('up', ['--json'])
   const list = await controller.etcdctl('member list')
   const [peers, clients] = [urlsOf(controller, 'peer'), urlsOf(controller, 'client')]
   for (const [index, host] of members.entries())
@@ -23,6 +23,7 @@ export async function formCluster(controller: Controller): Promise<void> {
   const expected = `enabled\n700 ${user}:${user}\n${bin}/etcd\n${user}\netcd Version: ${releasesOf(cell).first}\n`
   for (const host of members) expect(await hostOutput(host, script), host).toBe(expected)
   await controller.etcdctl(`put ${keptKey} yes`)
+  expectCommands(fresh, freshCommands(cell))
 }
 
 export async function repeatUp(controller: Controller): Promise<void> {
@@ -48,5 +49,8 @@ function freshCommands({ state, auth }: Cell): number {
 
 function expectCommands(run: Run, most: number): void {
   expect(summaryOf(run).commands).toHaveProperty('node1')
-  for (const [host, count] of Object.entries(summaryOf(run).commands)) expect(count, host).toBeLessThanOrEqual(most)
+  for (const [host, count] of Object.entries(summaryOf(run).commands)) {
+    const names = eventsOf(run, 'command').flatMap((event) => (event.host === host ? [event.what] : []))
+    expect(count, [host, ...names].join('\n')).toBeLessThanOrEqual(most)
+  }
 }
