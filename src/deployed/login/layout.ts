@@ -27,6 +27,12 @@ export function needsPassword(cluster: Pick<Cluster, 'tls' | 'auth'>): boolean {
   return cluster.auth?.root !== undefined && !logsInByCertificate(cluster)
 }
 
+/**
+ * With a password, our scripts try each call without a login first, and etcd counts that as a refusal. A backup job or
+ * another command may run at any time, but makes few calls, as each is a process.
+ */
+export const maxOwnRefusals = 20
+
 /** The etcdctl for timers. Other scripts get theirs from use-member.sh. */
 export function etcdctlOf(cluster: Cluster): string {
   return needsPassword(cluster) ? loginLayoutOf(cluster).program : layoutOf(cluster).etcdctl

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { suggest } from '#base/suggest.ts'
+import { maxOwnRefusals, needsPassword } from '#deployed/login/layout.ts'
 import { wireCredentials } from '#desired/peer-port.ts'
 import type { RunEvent } from '#engine/events.ts'
 import type { Cluster } from '#inventory/model.ts'
@@ -29,10 +30,21 @@ export async function keepsRefusing(session: Session, store: PkiStore): Promise<
       0,
     )
   }
-  let last = await count()
-  // A client with a password logs in after its first refused request.
-  for (let round = 0; round < 3; round++) {
-    await sleep(1500, undefined, { signal }).catch(() => signal.throwIfAborted())
+  const pause = (): Promise<void> => sleep(1500, undefined, { signal }).catch(() => signal.throwIfAborted())
+  return keepsGrowing(count, pause, needsPassword(cluster) ? maxOwnRefusals : 0)
+}
+
+/** True if the count grows after every pause, and by more than `ignored` in all. */
+export async function keepsGrowing(
+  count: () => Promise<number>,
+  pause: () => Promise<void>,
+  ignored: number,
+): Promise<boolean> {
+  const first = await count()
+  let last = first
+  // A client with a password logs in after its first refused request, so one round is not enough.
+  for (let round = 0; round < 3 || last - first <= ignored; round++) {
+    await pause()
     const now = await count()
     if (now <= last) return false
     last = now

@@ -1,3 +1,4 @@
+import { maxOwnRefusals } from '#deployed/login/layout.ts'
 import type { Facts } from '../facts.ts'
 import type { FailureJson as Failure } from '../model.ts'
 import { ranked, sum } from '../numbers.ts'
@@ -6,9 +7,6 @@ import { amountOf, listText } from '../wording.ts'
 
 /** Fewer failures in a sample are normal, as of a client that finds its lease expired. */
 export const leastFailures = 5
-
-/** A backup job or another command may run during the sample. Each of its calls is a process, so it makes few. */
-const mostOwnCalls = 20
 
 /** With a password, our scripts try each call without a login first. Only clients write much, or have a wrong password. */
 export function mayBeOurs({ usesPassword }: HostRecord, { method, status }: Failure): boolean {
@@ -22,7 +20,7 @@ export function sampledFailures({ hosts }: Facts): Failure[] {
       const earlier = host.before?.failures
       const same = earlier?.find(({ method, status }) => method === failure.method && status === failure.status)
       const count = earlier === undefined ? 0 : failure.count - (same?.count ?? 0)
-      return count > (mayBeOurs(host, failure) ? mostOwnCalls : 0) ? [{ ...failure, count }] : []
+      return count > (mayBeOurs(host, failure) ? maxOwnRefusals : 0) ? [{ ...failure, count }] : []
     }),
   )
   return ranked(grown, ({ count }) => count)
