@@ -33,7 +33,9 @@ export function rejectedClients(reading: ClientReading, former: ReadonlySet<stri
     const rounds = roundsOf(attempts)
     const persists = rounds >= 4 && lastMs - first.atMs >= persistsMs
     const silentMs = isConnected ? recentMs : Math.max(isFormer ? 30_000 : 0, persists ? backoffMs(attempts) : 15_000)
-    if (reading.atMs - lastMs > silentMs || (rounds === 1 && !isFormer)) return []
+    // From a member's host, `status` tries the address of a lost member twice. That address may lead to a present one.
+    const ignoredRounds = last.fromHost === undefined ? 1 : 2
+    if (reading.atMs - lastMs > silentMs || (rounds <= ignoredRounds && !isFormer)) return []
     if (mayBeProbe(last) && !persists && (isConnected || !isFormer)) return []
     const isNamed = reading.delivered?.has(address) === true
     // The inventory's clients have certificates. A caller without one may be a monitor on the same machine, unless the
