@@ -8,7 +8,7 @@ import { DeployError } from '#base/errors.ts'
 import { closedLogin } from '../auth/closed-login.ts'
 import type { Login } from '../auth/login.ts'
 import type { HostKeyCheck } from '../known-hosts/host-key.ts'
-import { savePacketWork, saveRoundTrips } from './internals.ts'
+import { reduceCpuPerPacket, saveRoundTrips } from './internals.ts'
 
 /** Checks the host key and logs in on a new connection. Returns 'dropped' if sshd closed it before its first line. */
 export async function handshake(
@@ -79,7 +79,7 @@ export async function handshake(
     },
   })
   saveRoundTrips(client)
-  savePacketWork(client)
+  reduceCpuPerPacket(client)
   socket.once('data', (bytes: Buffer) => (firstLine = bytes.toString('latin1', 0, 100)))
   try {
     const outcome = await promise

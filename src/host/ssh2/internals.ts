@@ -92,8 +92,8 @@ function beginAtOnce(protocol: Protocol): void {
   handlers.SERVICE_ACCEPT = begin
 }
 
-/** Saves processor time for each packet, which adds up in a transfer. Each exchange of keys creates new ciphers. */
-export function savePacketWork(ssh: Client): void {
+/** The cost of each packet adds up in a transfer. Each exchange of keys creates new ciphers. */
+export function reduceCpuPerPacket(ssh: Client): void {
   ssh.on('handshake', () => {
     const { _protocol: protocol, _sock: socket } = ofClient(ssh)
     const { _cipher: cipher, _decipher: decipher } = protocol

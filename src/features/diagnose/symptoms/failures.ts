@@ -9,7 +9,7 @@ import { amountOf, listText } from '../wording.ts'
 export const leastFailures = 5
 
 /** With a password, our scripts try each call without a login first. Only clients write much, or have a wrong password. */
-export function mayBeOurs({ usesPassword }: HostRecord, { method, status }: Failure): boolean {
+export function mayBeOwnRefusal({ usesPassword }: HostRecord, { method, status }: Failure): boolean {
   return usesPassword === true && status === 'InvalidArgument' && !['Put', 'Txn', 'Authenticate'].includes(method)
 }
 
@@ -20,7 +20,7 @@ export function sampledFailures({ hosts }: Facts): Failure[] {
       const earlier = host.before?.failures
       const same = earlier?.find(({ method, status }) => method === failure.method && status === failure.status)
       const count = earlier === undefined ? 0 : failure.count - (same?.count ?? 0)
-      return count > (mayBeOurs(host, failure) ? maxOwnRefusals : 0) ? [{ ...failure, count }] : []
+      return count > (mayBeOwnRefusal(host, failure) ? maxOwnRefusals : 0) ? [{ ...failure, count }] : []
     }),
   )
   return ranked(grown, ({ count }) => count)

@@ -1,12 +1,12 @@
 import { KeyObject, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { connect, type AddressInfo } from 'node:net'
+import { connect, type AddressInfo, type Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 
 import ssh2 from 'ssh2'
 import { expect, onTestFinished, test, vi } from 'vitest'
 
-import { openSession, savePacketWork, saveRoundTrips, startCommand } from '#host/ssh2/internals.ts'
+import { openSession, reduceCpuPerPacket, saveRoundTrips, startCommand } from '#host/ssh2/internals.ts'
 import { hostKey } from '../ssh-server.ts'
 
 const rsa = ssh2.utils.generateKeyPairSync('rsa', { bits: 2048 })
@@ -17,10 +17,9 @@ test.each([
 ])('a login with a key of type %s signs at once, and does not wait for the start of authentication', async (_, key) => {
   const authorized = ssh2.utils.parseKey(key.private) as ssh2.ParsedKey
   const attempts: string[] = []
-  const server = new ssh2.Server({ hostKeys: [hostKey().private] }, (connection) => {
+  const { client, sock } = await clientOfServer((connection) => {
     const { _protocol: protocol } = connection as unknown as { _protocol: { serviceAccept: () => void } }
     protocol.serviceAccept = () => {}
-    connection.on('error', () => {})
     connection.on('authentication', (login) => {
       const { method } = login
       if (method !== 'publickey' || login.signature === undefined || login.blob === undefined) {
@@ -32,14 +31,6 @@ test.each([
       if (isRight) login.accept()
       else login.reject()
     })
-  })
-  server.listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const sock = connect((server.address() as AddressInfo).port, '127.0.0.1')
-  const client = new ssh2.Client()
-  onTestFinished(() => {
-    client.end()
-    server.close()
   })
   client.connect({
     sock,
@@ -53,8 +44,7 @@ test.each([
 
 test('packets use prepared keys and share a write to the socket, also after a new exchange of keys', async () => {
   const connected = Promise.withResolvers<ssh2.Connection>()
-  const server = new ssh2.Server({ hostKeys: [hostKey().private] }, (connection) => {
-    connection.on('error', () => {})
+  const { client, sock } = await clientOfServer((connection) => {
     connection.on('authentication', (login) => login.accept())
     connection.on('session', (accept) =>
       accept().on('exec', (start) => {
@@ -64,16 +54,8 @@ test('packets use prepared keys and share a write to the socket, also after a ne
     )
     connected.resolve(connection)
   })
-  server.listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const sock = connect((server.address() as AddressInfo).port, '127.0.0.1')
-  const client = new ssh2.Client()
-  onTestFinished(() => {
-    client.end()
-    server.close()
-  })
   client.connect({ sock, username: 'root' })
-  savePacketWork(client)
+  reduceCpuPerPacket(client)
   await once(client, 'ready')
 
   const expectCheapEcho = async (): Promise<void> => {
@@ -96,3 +78,22 @@ test('packets use prepared keys and share a write to the socket, also after a ne
   await exchanged
   await expectCheapEcho()
 })
+
+/** Starts a server, and opens a socket to it. The client has not begun its login. */
+async function clientOfServer(
+  serve: (connection: ssh2.Connection) => void,
+): Promise<{ client: ssh2.Client; sock: Socket }> {
+  const server = new ssh2.Server({ hostKeys: [hostKey().private] }, (connection) => {
+    connection.on('error', () => {})
+    serve(connection)
+  })
+  server.listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const sock = connect((server.address() as AddressInfo).port, '127.0.0.1')
+  const client = new ssh2.Client()
+  onTestFinished(() => {
+    client.end()
+    server.close()
+  })
+  return { client, sock }
+}

@@ -30,12 +30,12 @@ function ofSample(facts: Facts): Suspect[] {
 
 function ofLog(facts: Facts): Suspect[] {
   // With a password, each of our commands logs in about ten times, and a busy host logs all of these as slow.
-  const mayBeOurs = ({ items }: { items: readonly Sign[] }): boolean =>
+  const mayBeOwnLogins = ({ items }: { items: readonly Sign[] }): boolean =>
     facts.hosts.some(({ usesPassword }) => usesPassword === true) &&
     countOf(items) < 100 &&
     items.every(({ kind }) => kind === 'slow-answer')
   return bursts(loginsIn(facts), 10_000)
-    .filter((span) => countOf(span.items) >= Math.max(20, lengthMs(span) / 500) && !mayBeOurs(span))
+    .filter((span) => countOf(span.items) >= Math.max(20, lengthMs(span) / 500) && !mayBeOwnLogins(span))
     .map((span) => ({
       span,
       hosts: hostsOf(span.items),

@@ -8,7 +8,7 @@ import {
   failuresSinceStart,
   isRefusal,
   leastFailures,
-  mayBeOurs,
+  mayBeOwnRefusal,
   sampledFailures,
 } from '../../symptoms/failures.ts'
 
@@ -40,7 +40,9 @@ function past(facts: Facts): Suspect[] {
   const oldestMs = sinceMs - Math.max(600_000, lengthMs(period))
   const young = facts.hosts.filter(({ after }) => 1000 * (after?.figures.startedAtS ?? 0) >= oldestMs)
   if (untilMs < facts.now.fromMs) return []
-  const failures = young.flatMap((host) => failuresSinceStart(host).filter((failure) => !mayBeOurs(host, failure)))
+  const failures = young.flatMap((host) =>
+    failuresSinceStart(host).filter((failure) => !mayBeOwnRefusal(host, failure)),
+  )
   return suspects(failures, period, 'has refused requests since its start, at unknown times', 'possible')
 }
 
