@@ -171,7 +171,9 @@ export function entryOf(
 
 function serves(desired: DesiredState, observed: ObservedState): boolean {
   const on = reached(observed, newMember(desired)?.name ?? '')
-  return isHealthy(on) || (joinsAsLearner(desired.cluster) && on?.etcd?.answers === true)
+  // The members may run a later release than the inventory names, and then have learners.
+  const hasLearners = joinsAsLearner(desired.cluster) || entryOf(desired, observed)?.isLearner === true
+  return isHealthy(on) || (hasLearners && on?.etcd?.answers === true)
 }
 
 function healthyNode(desired: DesiredState, observed: ObservedState): Node | undefined {
