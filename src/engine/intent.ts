@@ -27,10 +27,15 @@ export interface Intent {
   elsewhere?: ReadonlyMap<string, Connection>
 }
 
+/** Returns the text of a file on a host, as it was read under the lock. */
+type TextOn = (host: string, path: string) => string | undefined
+
 /** Writes the local record first, because no command could finish an operation that only the hosts have recorded. */
-export async function writeRecord(intent: Intent, context: Writer): Promise<void> {
+export async function writeRecord(intent: Intent, context: Writer, textOn?: TextOn): Promise<void> {
+  const text = operationText(intent.operation)
+  const lacking = [...context.connections].filter(([host]) => textOn?.(host, intent.hostPath) !== text)
   await intent.local.write(intent.operation)
-  await writeOnHosts(intent, context)
+  await writeOnHosts(intent, { ...context, connections: new Map(lacking) })
   await intent.local.write({ ...intent.operation, onHosts: true })
   context.emit({ type: 'record-written', operation: intent.operation.name })
 }

@@ -29,8 +29,9 @@ export async function runLocked<W, S, T>(
   refuse(context, provider.check(observed()))
   const desired = await prepare()
   const { intent } = context
-  if (intent !== undefined) await writeRecord(intent, context)
-  const first = stageAt(stages, desired, observed())
+  const atStart = observed()
+  if (intent !== undefined) await writeRecord(intent, context, (host, path) => provider.textOn?.(atStart, host, path))
+  const first = stageAt(stages, desired, atStart)
   for (let index = first; index < stages.length; index++) {
     const stage = stages[index] as Stage<W, S, T>
     const begun = index === first && stage.begun?.(desired, observed()) === true
@@ -84,12 +85,23 @@ export async function runLocked<W, S, T>(
       }
       const down = wave.find((change) => change.takesDown !== undefined)
       if (down !== undefined && !(await isAllowed(down, desired))) continue
-      for (const change of wave) countAttempt(applied, change)
-      const predicted = wave.reduce((state, change) => change.predict(state), observed())
-      const next = nextWave(narrow(stage.steps, context.on), desired, predicted)
-      const stopFollows = next.some(({ takesDown }) => takesDown !== undefined)
-      await applyWave(wave, stopFollows ? 'before a stop' : 'during changes', next.length === 0 || stopFollows)
+      await applyFrom(observed(), wave, { stage, desired, applied, readsAll: false })
     }
+  }
+
+  /** Applies the wave. If it tests itself, and so does the predicted next one, that follows without a reading. */
+  async function applyFrom(state: S, wave: Wave<S>, run: StageRun<W, S, T>): Promise<void> {
+    for (const change of wave) countAttempt(run.applied, change)
+    const predicted = wave.reduce((before, change) => change.predict(before), state)
+    const next = nextWave(narrow(run.stage.steps, context.on), run.desired, predicted)
+    if (next.length > 0 && [...wave, ...next].every((change) => change.testsItself === true && !isGuarded(change))) {
+      await applyWave(wave, 'during changes', 'no host')
+      context.signal.throwIfAborted()
+      return applyFrom(predicted, next, { ...run, readsAll: true })
+    }
+    const stopFollows = next.some(({ takesDown }) => takesDown !== undefined)
+    const reads = run.readsAll || next.length === 0 || stopFollows ? 'all hosts' : 'its hosts'
+    await applyWave(wave, stopFollows ? 'before a stop' : 'during changes', reads)
   }
 
   /** Plans the next wave. If that takes a member down, all hosts are read again and the wave is planned again. */
@@ -132,9 +144,9 @@ export async function runLocked<W, S, T>(
     return false
   }
 
-  /** `readsAll`: afterwards, all hosts must be read again: before a member goes down, and at the end. */
-  async function applyWave(wave: Wave<S>, when: Occasion, readsAll: boolean): Promise<void> {
-    const probes = (host: string): Probe[] => provider.probes(host, when)
+  /** All hosts must be read again before a member goes down, and at the end. */
+  async function applyWave(wave: Wave<S>, when: Occasion, reads: 'all hosts' | 'its hosts' | 'no host'): Promise<void> {
+    const probes = (host: string): Probe[] => (reads === 'no host' ? [] : provider.probes(host, when))
     waves++
     markStale()
     const outside = [...context.connections.keys()].filter((name) => wave.every(({ host }) => host !== name))
@@ -144,14 +156,14 @@ export async function runLocked<W, S, T>(
     const emit: Emit = (event) => {
       record(event)
       if (event.type !== 'change-end' || event.outcome !== 'done' || --running > 0) return
-      if (!readsAll || outside.length === 0) return
+      if (reads !== 'all hosts' || outside.length === 0) return
       // Read only the hosts outside the wave. The others are read by the command that changes them.
       others = observe({ ...context, probes }, outside)
       // Awaited after the wave, which may fail first.
       others.catch(() => {})
     }
     const applied = await apply({ ...context, emit, probes }, wave, waves)
-    keep([...applied.readings, ...((await others) ?? [])], when)
+    if (reads !== 'no host') keep([...applied.readings, ...((await others) ?? [])], when)
     for (const { takesDown } of wave) if (takesDown !== undefined) context.restarted.add(takesDown)
     const { failures } = applied
     if (failures.length > 0) throw combineErrors(failures, `${failures.length} hosts failed`)
@@ -212,6 +224,15 @@ export async function runLocked<W, S, T>(
     context.emit({ type: 'pause', stage: name, message: pause })
     return { observed: observed(), pausedAt: { stage: name, message: pause } }
   }
+}
+
+interface StageRun<W, S, T> {
+  stage: Stage<W, S, T>
+  desired: W
+  /** How often each change has been applied. */
+  applied: Map<string, number>
+  /** An earlier wave has changed hosts without reading them. */
+  readsAll: boolean
 }
 
 /** The quorum check needs readings that are not older than this. Downloads and questions take longer. */

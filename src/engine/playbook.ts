@@ -36,6 +36,8 @@ export interface Change<S> {
   takesDown?: string
   /** The change is safe only in the present state, so all hosts are read and checked again before it. */
   needsFreshReading?: true
+  /** The script tests its own result, so no host is read between two waves of such changes. */
+  testsItself?: true
   /** The script only waits, for example until a member is healthy. The host does not count as changed. */
   waits?: true
   /** The script runs on the host as root. A nonzero exit status skips the later changes of this host only. */
@@ -120,6 +122,8 @@ export interface Provider<W, S, T = unknown> {
    * downloads. `compare` returns undefined if a change is certain, for example if there are no certificates yet.
    */
   readonly prepare: (observed: S, options: Preparation<T>) => Promise<W | undefined>
+  /** Returns the text of a file that the probes have read. An operation record that a host has is not written again. */
+  readonly textOn?: (observed: S, host: string, path: string) => string | undefined
   /** Returns all problems that depend on the hosts alone. */
   readonly check: (observed: S) => Problem[]
   /** Returns all problems that depend on the desired state, too. */

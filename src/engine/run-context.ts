@@ -1,6 +1,7 @@
 import type { Connection, Fence } from '#host/host.ts'
 import type { Ask, Emit } from './events.ts'
 import type { Intent } from './intent.ts'
+import type { KeptLocks } from './kept-locks.ts'
 import type { Probe } from './playbook.ts'
 
 export interface RunContext {
@@ -9,6 +10,7 @@ export interface RunContext {
   ask: Ask
   signal: AbortSignal
   fence: Fence
+  keptLocks?: KeptLocks | undefined
   concurrency: number
   /** The deadline of a command on this host, without the changes in it, which have their own deadlines. */
   timeoutMs(host: string): number

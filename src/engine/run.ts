@@ -1,6 +1,6 @@
 import { DeployError, exitCode } from '#base/errors.ts'
 import { runLocked } from './locked-run.ts'
-import { takeLocks } from './locks.ts'
+import { holding, takeLocks } from './locks.ts'
 import { observeWith } from './observe.ts'
 import { stageAt } from './plan.ts'
 import type { Stage, Provider } from './playbook.ts'
@@ -36,10 +36,6 @@ export async function converge<W, S, T>(
       throw error
     },
   )
-  try {
-    const locked = { ...context, signal: AbortSignal.any([context.signal, locks.lost]) }
-    return await runLocked(stages, provider, locked, locks)
-  } finally {
-    await locks.release()
-  }
+  const locked = { ...context, signal: AbortSignal.any([context.signal, locks.lost]) }
+  return holding(locks, () => runLocked(stages, provider, locked, locks))
 }

@@ -6,6 +6,7 @@ import { administratorAtHost } from '#base/own-user.ts'
 import { installFolders, layoutOf } from '#deployed/layout.ts'
 import { commandTraits } from '#engine/command-traits.ts'
 import type { Emit } from '#engine/events.ts'
+import { KeptLocks } from '#engine/kept-locks.ts'
 import type { RunContext } from '#engine/run-context.ts'
 import type { Connection, Fence } from '#host/host.ts'
 import { loadInventory } from '#inventory/load.ts'
@@ -38,6 +39,7 @@ export interface Session {
   answered: Answered
   signal: AbortSignal
   fence: Fence
+  keptLocks?: KeptLocks
   on: ReadonlySet<string> | undefined
   reveal: RevealSecret
   /** Prints the result of the command on stdout, after all events. */
@@ -79,7 +81,10 @@ export async function withSession(
   let recorder: RunRecorder | undefined
   const output = await openRunOutput(about, options, (event) => recorder?.emit(event))
   const { emit, answer, progress } = output
-  const { reveal, signal, stopListening, ...dialog } = openDialog(options, { aside: output.aside, isUnattended })
+  const keptLocks = new KeptLocks(emit)
+  // A question may stay open for hours, and must not block a colleague's repair or a nightly job.
+  const aside = <T>(question: () => Promise<T>): Promise<T> => keptLocks.release().then(() => output.aside(question))
+  const { reveal, signal, stopListening, ...dialog } = openDialog(options, { aside, isUnattended })
   const confirm = async (question: string, flag: string): Promise<boolean> => {
     const isConfirmed = await dialog.ask.confirm(question, flag)
     if (isConfirmed) recorder?.onConsent(flag)
@@ -116,6 +121,7 @@ export async function withSession(
       reveal,
       signal,
       fence,
+      keptLocks,
       on,
       answer,
       watched,

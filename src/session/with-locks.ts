@@ -1,4 +1,4 @@
-import { takeLocks, type Locks } from '#engine/locks.ts'
+import { holding, takeLocks, type Locks } from '#engine/locks.ts'
 import type { Observer } from '#engine/run-context.ts'
 import { contextOf, type Session } from './session.ts'
 
@@ -12,9 +12,6 @@ export async function withLocks<T>(
   probes: Observer['probes'] = () => [],
 ): Promise<T> {
   const locks = await takeLocks(session.connections, session.fence, { ...contextOf(session), probes })
-  try {
-    return await work({ ...session, signal: AbortSignal.any([session.signal, locks.lost]) }, locks.readings)
-  } finally {
-    await locks.release()
-  }
+  const signal = AbortSignal.any([session.signal, locks.lost])
+  return holding(locks, async () => work({ ...session, signal }, locks.readings))
 }

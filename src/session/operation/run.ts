@@ -98,11 +98,12 @@ export type RunAbout = { intent: Intent } & Pick<Running, 'pauses' | 'scope' | '
  * changed. So after an interruption, the record always exists, with the command that finishes the operation and the
  * values that the edit has replaced.
  */
-export async function runOperation(
-  session: Session,
-  options: OperationOptions,
-  operation: Operation,
-): Promise<ExitCode> {
+export function runOperation(session: Session, options: OperationOptions, operation: Operation): Promise<ExitCode> {
+  const run = (): Promise<ExitCode> => runParts(session, options, operation)
+  return session.keptLocks?.during(run) ?? run()
+}
+
+async function runParts(session: Session, options: OperationOptions, operation: Operation): Promise<ExitCode> {
   const { name, cancellation } = operation
   const { emit } = session
   if (options.abort === true && cancellation !== undefined) return abortOperation(session, operation, cancellation)

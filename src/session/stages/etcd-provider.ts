@@ -133,6 +133,9 @@ export class EtcdProvider implements ClusterProvider {
     return observed
   }
 
+  readonly textOn = (observed: ObservedState, host: string, path: string): string | undefined =>
+    reached(observed, host)?.files.get(path)?.text
+
   readonly check = (all: ObservedState): Problem[] => {
     const isFormed = this.#hasObservedCluster || this.#recorded.isFormed
     const { left } = this.#recorded

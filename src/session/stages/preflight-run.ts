@@ -1,11 +1,12 @@
-import { takeLocks } from '#engine/locks.ts'
 import { observeWith } from '#engine/observe.ts'
+import type { Probe } from '#engine/playbook.ts'
 import { refuse } from '#engine/refuse.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { reached, withHost, type ObservedState } from '#observe/state.ts'
 import { withRenamedData } from '#steps/renamed-data.ts'
 import { contextOf, type Session } from '../session.ts'
+import { withLocks } from '../with-locks.ts'
 import { openProvider, type ProviderWishes, type EtcdProvider } from './etcd-provider.ts'
 import { ownChange } from './scope.ts'
 import { noInputs } from './step-inputs.ts'
@@ -19,10 +20,10 @@ export async function refuseEarly(
   observed: ObservedState | undefined,
   change: ProviderWishes,
 ): Promise<void> {
-  const { probes } = await checkedProvider(session, observed, change)
-  // Takes all locks once, to find another run or an unreadable host before the inventory is edited.
-  const locks = await takeLocks(session.connections, session.fence, { ...contextOf(session), probes, emit: () => {} })
-  await locks.release()
+  const { provider, found } = await checkedProvider(session, observed, change)
+  // Takes all locks, to find another run before the inventory is edited, or a host that connects but cannot be read.
+  const probes = (host: string): Probe[] => (reached(found, host) === undefined ? provider.probes(host) : [])
+  await withLocks(session, () => Promise.resolve(), probes)
 }
 
 /** Works like `refuseEarly` but takes no locks, for a command that has found nothing to change. */
@@ -38,7 +39,7 @@ async function checkedProvider(
   session: Session,
   observed: ObservedState | undefined,
   change: ProviderWishes,
-): Promise<EtcdProvider> {
+): Promise<{ provider: EtcdProvider; found: ObservedState }> {
   const provider = await openProvider(
     { ...session, on: undefined },
     { scope: ownChange, recorded: undefined, uses: noInputs, ...change },
@@ -55,7 +56,7 @@ async function checkedProvider(
   await provider.prepare(found, { purpose: 'compare' })
   const { joins } = change
   const host = joins === undefined ? undefined : reached(found, joins)
-  if (joins === undefined || host?.formed === undefined || host.found !== undefined) return provider
+  if (joins === undefined || host?.formed === undefined || host.found !== undefined) return { provider, found }
   // Some checks pass only because of the old data, which the run renames once its member is removed.
   const later = withHost(found, joins, (on) => withRenamedData(clusterOn(session.cluster, joins), on))
   refuse(
@@ -63,5 +64,5 @@ async function checkedProvider(
     provider.check(later).filter(({ warning }) => warning !== true),
   )
   await provider.prepare(later, { purpose: 'compare' })
-  return provider
+  return { provider, found }
 }

@@ -42,7 +42,9 @@ export async function runStages(
   const { binaries, secretsOf } = inputsOf(listed)
   const uses = { binaries, secretsOf: await withReadableSecrets(session, secretsOf, { areOptional }) }
   const mayLackUnits = listed.every(({ steps }) => steps.every(({ inputs }) => inputs?.settings === undefined))
-  const opened = await openProvider(session, { ...(operation && { operation }), mayLackUnits, uses, ...change })
+  // An operation writes its record in any case, so a reading before the locks could save nothing.
+  const ofOperation = operation && { operation, isCertain: true as const }
+  const opened = await openProvider(session, { ...ofOperation, mayLackUnits, uses, ...change })
   // An operation knows best what its stages mean for clients.
   const careful = intent === undefined ? askingBeforeCuttingClients(opened, stages, session) : opened
   // `--continue` and `--no-pause` say that the clients are ready.

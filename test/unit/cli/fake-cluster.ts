@@ -119,9 +119,9 @@ export class FakeCluster {
     if (node === undefined) return ''
     if (text === hostProbe(this.#cluster, node).script.text) return this.#hostAnswer(name, on)
     if (text === etcdProbe(this.#cluster, node).script.text) return on.runs ? this.#etcdAnswer(name) : ''
+    if (files.length > 0) this.#change(name, `write ${files.map(({ path }) => path.split('/').at(-1)).join(' ')}`)
     for (const { path, content, mode } of files)
       if (content.kind === 'bytes') on.files.set(path, { ...file(Buffer.from(content.bytes).toString()), mode })
-    if (files.length > 0) this.#change(name, `write ${files.map(({ path }) => path.split('/').at(-1)).join(' ')}`)
     if (text.includes('member remove') && idOf(name) !== args[0]) {
       const gone = this.members.find((member) => idOf(member) === args[0])
       this.#change(name, `remove ${gone}`)

@@ -97,7 +97,7 @@ export function fewHosts(names: readonly string[], more: Partial<RunContext> = {
 }
 
 /** Changes the word of every host to `new`. */
-export function renewing(how: { takesDown?: true } = {}): Stage<null, Read> {
+export function renewing(how: { takesDown?: true; testsItself?: true } = {}): Stage<null, Read> {
   const next = (_: null, observed: Read): Change<Read>[] =>
     [...observed]
       .filter(([, word]) => word !== 'new')
@@ -106,6 +106,7 @@ export function renewing(how: { takesDown?: true } = {}): Stage<null, Read> {
         what: 'renew',
         why: 'old',
         ...(how.takesDown && { takesDown: host }),
+        ...(how.testsItself && { testsItself: true }),
         script: { text: 'hold', args: ['new'] },
         timeoutMs: 1000,
         predict: (before) => new Map(before).set(host, 'new'),
