@@ -58,11 +58,12 @@ function leave(id: string): EtcdStep {
       if (member === undefined || healthy === undefined) return []
       const leads = others.some(([, on]) => on.etcd?.status?.leader === id)
       const transferee = leads ? (successorsOf(observed, id) ?? '') : ''
+      const name = nameOf(cluster, observed, member)
       const stops = stopFirst(desired, observed, { id, transferee })
       return [
         {
           host: healthy.name,
-          what: `remove ${nameOf(cluster, observed, member)} from the cluster`,
+          what: `remove ${name} from the cluster`,
           why: `the command removes member ${id}`,
           script: {
             text: remove,
@@ -71,6 +72,7 @@ function leave(id: string): EtcdStep {
               transferee,
               member.clientUrls.join(','),
               stops.length > 0 ? stopS : '0',
+              reached(observed, name)?.process === undefined ? '' : 'runs',
               ...memberAccess(cluster, healthy),
             ],
           },

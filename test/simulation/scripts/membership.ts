@@ -32,7 +32,7 @@ export const changingMembers: Models = {
     else startUnit(call, machine, service)
   },
   'features/members/remove-member.sh': (call) => {
-    const [id, transferee = ''] = call.args.splice(0, 4)
+    const [id, transferee = ''] = call.args.splice(0, 5)
     const member = memberWith(call, id)
     if (transferee !== '') call.world.etcd.leader = transferee.split(/[= ]/)[0]
     request(call, () => member && removeMember(call.world, call.machine, member))
