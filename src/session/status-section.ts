@@ -9,12 +9,14 @@ import type { Colors } from '#ui/colors.ts'
 import type { MachineContext } from './machines.ts'
 
 /**
- * The part of `status` about one subject. It has at most one of the two functions that read, and `evaluate` turns the
+ * The part of `status` about one subject. It reads either the hosts or other machines, and `evaluate` turns the
  * result into its keys of the JSON. Text, exit code and metrics come from these keys alone.
  */
 export interface StatusSection<Json = object, Found = unknown> {
   /** Reads the hosts of the members, in parallel with the last requests of `status`. */
   read?(context: ObserveContext, pki: PkiStore | undefined, observed: ObservedState): Promise<Found>
+  /** Runs beside the first reading of the hosts, which saves a round trip. If it returns undefined, `read` follows. */
+  readEarly?(context: ObserveContext): Promise<Found | undefined>
   /** Reads other machines as soon as `status` starts. This needs logins, so `--watch` does it only once a minute. */
   readMachines?(context: MachineContext): Promise<Found>
   evaluate(facts: StatusFacts, found: Found | undefined): { json: Json; warnings?: StatusWarning[] }

@@ -18,7 +18,7 @@ import { logFileOf } from '#observe/member-log.ts'
 import { isHealthy, isLeaderless } from '#observe/members.ts'
 import { readRejectedSources } from '#observe/network/rejected-sources.ts'
 import { observeWires } from '#observe/network/tls-endpoints.ts'
-import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { reached, reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import type { EndedMember } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { checkRevoked } from '#preflight/certificates/validity.ts'
@@ -52,7 +52,7 @@ import { urlsToAsk } from './member-reading.ts'
 import { readPeerNames } from './peer-names.ts'
 import type { StatusReading } from './reading.ts'
 import { recordedVoters } from './recorded-voters.ts'
-import { readSections, type SectionReadings } from './sections.ts'
+import { readEarly, readSections, type SectionReadings } from './sections.ts'
 import { readSlowDisks } from './slow-disks.ts'
 
 /**
@@ -68,11 +68,12 @@ export async function readStatus(
   const { default: playbook } = await import('../../../playbooks/up.ts')
   const { pki, ofPki } = await readPki(session.state)
   const ended = endedMembersOf(session.cluster, pki)
-  const [{ cluster, observed: first }, wire, operation, ofMachines] = await Promise.all([
+  const [{ cluster, observed: first }, wire, operation, ofMachines, early] = await Promise.all([
     observeMembers(session),
     observeWires(session, wireCredentials(session.cluster, pki)),
     session.state.record.read(),
     readMachines(),
+    readEarly(session),
   ])
   // Returned hosts may have a leader of their own, beside which the present members would look outdated. They count as
   // ended members.
@@ -89,7 +90,8 @@ export async function readStatus(
     ask(context, observed, ended),
     readJournals(context, observed),
     readRejectedSources(context, observed, wire),
-    readSections(context, pki, observed),
+    // The members of another tool have other logs than those that were read early.
+    readSections(context, pki, observed, cluster === session.cluster ? early : new Map()),
     // In parallel with `ask`, because both may wait for the same unreachable hosts.
     reveal === undefined
       ? undefined
@@ -240,14 +242,21 @@ async function ask(
   try {
     const ofEnded = ended.filter(({ guessed }) => guessed !== true).flatMap((member) => clientUrls(cluster, member))
     const others = [...urlsToAsk(cluster, observed), ...ofEnded]
-    const asked = await askCluster(cluster, { node, host: connection.host, others }, signal)
     const listed = activeAlarms(observed)
+    if (others.length === 0 && listed.length === 0 && listsAlarms(reached(observed, node.name)))
+      return { through: node.name, alarms: [], others: new Map() }
+    const asked = await askCluster(cluster, { node, host: connection.host, others }, signal)
     // The alarm list needs quorum. Without it, use the alarms in the status of each member.
     return asked.alarms === undefined && listed.length > 0 ? { ...asked, alarms: listed } : asked
   } catch (error) {
     if (signal.aborted) throw error
     return undefined
   }
+}
+
+/** A member that has served a read through the quorum knows all alarms, and its status has listed them. */
+function listsAlarms(on: ReachedHost | undefined): boolean {
+  return isHealthy(on) && on?.etcd?.hidesAlarms !== true
 }
 
 /** The last journal lines of each member that is not healthy, from which `diagnose` finds the cause. */

@@ -16,8 +16,13 @@ export function readSections(
   context: ObserveContext,
   pki: PkiStore | undefined,
   observed: ObservedState,
+  early: SectionReadings,
 ): Promise<SectionReadings> {
-  return readEach((section) => section.read?.(context, pki, observed))
+  return readEach(async (section) => early.get(section) ?? section.read?.(context, pki, observed))
+}
+
+export function readEarly(context: ObserveContext): Promise<SectionReadings> {
+  return readEach((section) => section.readEarly?.(context))
 }
 
 export function readMachines(context: MachineContext): Promise<SectionReadings> {

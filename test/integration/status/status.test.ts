@@ -102,12 +102,11 @@ describe('a cluster', () => {
     }
   })
 
-  test('needs at most three commands for each host, of which the last two run at the same time', async () => {
+  test('needs two commands for each host, which run at the same time', async () => {
     const run = await runEtcdDeploy(['status', site.file, '--verbose'], { timeoutMs: 60_000, env: site.env })
     for (const host of hosts) {
       const commands = run.stderr.split('\n').filter((line) => line.includes(`${host}: ran `))
-      expect(commands.length, run.stderr).toBeGreaterThanOrEqual(1)
-      expect(commands.length, run.stderr).toBeLessThanOrEqual(3)
+      expect(commands, run.stderr).toHaveLength(2)
     }
   })
 

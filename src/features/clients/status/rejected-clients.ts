@@ -9,6 +9,11 @@ import type { StatusSection, StatusWarning } from '#session/status-section.ts'
 
 /** Warns of clients that etcd rejects, and of those that a command has cut off. */
 export const rejectedClientsSection: StatusSection<object, ClientReading> = {
+  // This reading sees the connections of `status` itself, so it counts only if it has nothing to report.
+  async readEarly(context) {
+    const reading = await readClients(context, 'if-needed')
+    return reading.rejections.length === 0 && recentlyLost(reading).size === 0 ? reading : undefined
+  },
   async read(context) {
     const reading = await readClients(context, 'if-needed')
     // A caller that one member rejects may be connected to another one.
