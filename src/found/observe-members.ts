@@ -18,8 +18,16 @@ export async function observeMembers(
   context: ObserveContext & { lendsNothing?: true },
   more: readonly ProbeOf[] = [],
 ): Promise<{ cluster: Cluster; observed: ObservedState }> {
+  return withFoundMembers(context, await observeHosts(context, more), more)
+}
+
+/** Works like `observeMembers`, for a caller that has just read the hosts. */
+export async function withFoundMembers(
+  context: ObserveContext & { lendsNothing?: true },
+  observed: ObservedState,
+  more: readonly ProbeOf[] = [],
+): Promise<{ cluster: Cluster; observed: ObservedState }> {
   const { cluster } = context
-  const observed = await observeHosts(context, more)
   const others = cluster.nodes.filter((node) => runsAsFound(cluster, node, reached(observed, node.name)))
   if (others.length === 0) return { cluster, observed }
   const now = new Date()

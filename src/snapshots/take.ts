@@ -6,10 +6,10 @@ import { hostOf } from '#engine/observe.ts'
 import { task } from '#engine/task.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import { markSavedTime } from '#etcd/snapshot/saved-time.ts'
-import { observeMembers } from '#found/observe-members.ts'
+import { withFoundMembers } from '#found/observe-members.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { warnOfV2Keys } from '#observe/data/v2-keys.ts'
-import type { ObserveContext } from '#observe/hosts.ts'
+import { observeHosts, type ObserveContext } from '#observe/hosts.ts'
 import { isHealthy, isLeader, voters } from '#observe/members.ts'
 import { reached, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { refuseWithoutLogin } from '#preflight/etcd-auth.ts'
@@ -27,17 +27,19 @@ export interface SnapshotOptions {
   without?: string | undefined
   /** Resumes an interrupted download into the same directory. That snapshot lacks the writes since. */
   resumes?: true
+  /** The hosts, if the caller has just read them. */
+  observed?: ObservedState
 }
 
 /** Saves a snapshot from the healthiest member that can give one. The new file appears only after it is verified. */
 export async function takeSnapshot(
   context: ObserveContext,
   file: string,
-  { without, resumes }: SnapshotOptions = {},
+  { without, resumes, ...given }: SnapshotOptions = {},
 ): Promise<SavedSnapshot & { mayLackWrites?: true }> {
   refuseExisting(file)
   const { connections } = context
-  const { cluster, observed } = await observeMembers(context)
+  const { cluster, observed } = await withFoundMembers(context, given.observed ?? (await observeHosts(context)))
   refuseWithoutLogin(cluster, observed)
   const nodes = cluster.nodes.filter((node) => node.name !== without)
   const sources = snapshotSources({ ...cluster, nodes }, observed)

@@ -102,6 +102,7 @@ export function withProof(
       : ''
   return {
     ...change,
+    testsItself: true,
     script: {
       text: installAndProve,
       args: [...memberAccess(cluster, node), other, peerCert, peerKey, ...paths],

@@ -49,7 +49,11 @@ export async function snapshotBeforeChange(before: BeforeChange, { useBackup }: 
   }
   if (useBackup === true) return void (await backUpOnHosts(before, observed))
   const path = join(session.state.snapshotFolder(), snapshotName(cluster))
-  const { file } = await takeSnapshot({ ...session, emit: namingUseBackup(emit) }, path, { without, resumes: true })
+  const { file } = await takeSnapshot({ ...session, emit: namingUseBackup(emit) }, path, {
+    without,
+    resumes: true,
+    observed,
+  })
   emit({ type: 'note', message: `snapshot saved: ${file}` })
 }
 
