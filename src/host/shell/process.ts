@@ -8,6 +8,8 @@ export interface Process {
   ended: Promise<Ending>
   /** Resolves when the connection can send more without queueing, as keep-alives must not wait behind an upload. */
   uplink(): Promise<void>
+  /** Announces an upload that the command reads more slowly than a fast link delivers it. */
+  expectSlowReading?(): void
   close(): void
   /** Kills the command, as far as the connection allows. */
   kill(): void

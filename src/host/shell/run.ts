@@ -19,7 +19,8 @@ export async function runBlocks(shell: Shell, blocks: readonly Script[], options
   const attempt = { host: shell.host, target: shell.target, what: options.what }
   const nonce = randomBytes(16).toString('hex')
   const output = blockOutput(options, blocks.length, () => tooMuchOutput(attempt, stdoutLimitBytes))
-  const total = sentTotal(blocks.flatMap((block) => block.files ?? []))
+  const files = blocks.flatMap((block) => block.files ?? [])
+  const total = sentTotal(files)
   let sent = 0
   const onSent = (bytes: number): void => options.onUpload?.((sent += bytes), total)
   const guard = options.fence === undefined ? '' : composeGuard(options.fence)
@@ -55,6 +56,7 @@ export async function runBlocks(shell: Shell, blocks: readonly Script[], options
     const heard = await talk(shell, options, script, nonce, listener, beside)
     // The files follow the script immediately, as each question of the host would cost a round trip.
     const { input } = options
+    if (files.some(({ content }) => content.kind === 'file' && content.gzip !== undefined)) heard.expectSlowReading()
     void heard.sent
       .then(() => (input === undefined ? uploadAll(blocks, heard.send, onSent) : sendInput(input, heard.send)))
       .catch(heard.fail)

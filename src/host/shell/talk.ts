@@ -25,6 +25,7 @@ export interface Talk {
   sent: Promise<unknown>
   stderr(): string
   send: (bytes: Uint8Array) => Promise<boolean>
+  expectSlowReading: () => void
   /** Starts the deadline again. */
   progress: () => void
   fail: (error: unknown) => void
@@ -83,6 +84,7 @@ export async function talk(
     sent: send(beside === undefined ? script : scriptFrame(script)),
     stderr,
     send,
+    expectSlowReading: () => process.expectSlowReading?.(),
     progress,
     fail: (error) => {
       failed = true

@@ -9,6 +9,7 @@ import { connectionLost } from '../shell/failures.ts'
 import type { Ending, Process } from '../shell/process.ts'
 import type { Client } from './client.ts'
 import { startCommand } from './internals.ts'
+import { paceIfNear } from './pace.ts'
 import type { Sessions } from './sessions.ts'
 
 /** Starts a command in its own session. If sshd allows no more sessions at the moment, waits for another one to end. */
@@ -69,6 +70,7 @@ function start(channel: ClientChannel, client: Client, command: string, attempt:
     stderr: channel.stderr,
     ended,
     uplink: () => drained(client.socket),
+    expectSlowReading: () => void paceIfNear(client.ssh, channel),
     close: () => void channel.destroy(),
     kill: () => {
       channel.signal('KILL')

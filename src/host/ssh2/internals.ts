@@ -8,16 +8,20 @@ interface ClientInternals {
   _sock: Writable
   _chanMgr: { add(opened: Opened): number }
   _protocol: Protocol
+  /** Wait for the answers to global requests, in their order. */
+  _callbacks: ((failure: boolean | Error) => void)[]
 }
 
 interface Protocol {
   service(name: string): void
+  ping(): void
   authPK(user: string, key: ParsedKey, algorithm: string | undefined, sign?: Sign): void
   session(id: number, windowBytes: number, packetBytes: number): void
   exec(id: number, command: string, wantsReply: boolean): void
   _handlers: {
     SERVICE_ACCEPT(protocol: unknown, name: string): void
     EXT_INFO(protocol: unknown, extensions: unknown): void
+    CHANNEL_WINDOW_ADJUST(protocol: unknown, id: number, bytes: number): void
   }
   /** Only AES-GCM has these keys, and only without the library's compiled parts. */
   _cipher: { _encKey?: Buffer | KeyObject; encrypt(packet: Buffer): void }
@@ -25,8 +29,10 @@ interface Protocol {
 }
 
 interface ChannelInternals {
-  incoming: { state: string }
-  outgoing: { id: number }
+  incoming: { id: number; state: string }
+  /** `window`: the bytes that the server accepts now. */
+  outgoing: { id: number; window: number }
+  _waitWindow: boolean
   _callbacks: ((hasFailed: boolean) => void)[]
   _write: Writable['_write']
 }
@@ -147,4 +153,49 @@ export function startCommand(ssh: Client, session: ClientChannel, command: strin
   replies.push((hasFailed) => hasFailed && isOpen(session) && refused())
   Object.assign(session, { _write: inOneWrite(socket, write.bind(session)) })
   protocol.exec(outgoing.id, command, true)
+}
+
+/** Returns the time of a keep-alive and its answer. After the end of the connection, that is `Infinity`. */
+export async function roundTripMs(ssh: Client): Promise<number> {
+  const { _protocol: protocol, _callbacks: answers, _sock: socket } = ofClient(ssh)
+  if (!socket.writable) return Infinity
+  const { promise, resolve } = Promise.withResolvers<boolean | Error>()
+  const sinceMs = performance.now()
+  answers.push(resolve)
+  protocol.ping()
+  return (await promise) instanceof Error ? Infinity : performance.now() - sinceMs
+}
+
+/** OpenSSH confirms data after three packets. Other servers may wait for half of their window. */
+const unconfirmedMs = 2000
+
+/**
+ * Once `applies` returns true, sends at most `bytes` that the server has not confirmed. The limit ends if the server
+ * confirms nothing for some time. Call this before the upload, when the server's whole window is still unused.
+ */
+export function limitUnconfirmed(ssh: Client, session: ClientChannel, bytes: number, applies: () => boolean): void {
+  const { _protocol: protocol } = ofClient(ssh)
+  const channel = ofChannel(session)
+  const { incoming, outgoing, _write: write } = channel
+  let wholeWindow = 0
+  let withheld = 0
+  const stalled = setTimeout(() => {
+    const { _waitWindow: isWaiting } = channel
+    const { _handlers: handlers } = protocol
+    if (!isWaiting || withheld === 0 || !isOpen(session)) return
+    Object.assign(session, { _write: write })
+    handlers.CHANNEL_WINDOW_ADJUST(protocol, incoming.id, withheld)
+  }, unconfirmedMs).unref()
+  const limited: typeof write = (...args) => {
+    // sshd grants its window only once the command has started.
+    wholeWindow = Math.max(wholeWindow, outgoing.window)
+    const excess = applies() ? Math.min(outgoing.window, wholeWindow - withheld - bytes) : 0
+    if (excess > 0) {
+      outgoing.window -= excess
+      withheld += excess
+    }
+    stalled.refresh()
+    write.apply(session, args)
+  }
+  Object.assign(session, { _write: limited })
 }

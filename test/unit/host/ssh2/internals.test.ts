@@ -6,7 +6,14 @@ import { buffer } from 'node:stream/consumers'
 import ssh2 from 'ssh2'
 import { expect, onTestFinished, test, vi } from 'vitest'
 
-import { openSession, reduceCpuPerPacket, saveRoundTrips, startCommand } from '#host/ssh2/internals.ts'
+import {
+  limitUnconfirmed,
+  openSession,
+  reduceCpuPerPacket,
+  roundTripMs,
+  saveRoundTrips,
+  startCommand,
+} from '#host/ssh2/internals.ts'
 import { hostKey } from '../ssh-server.ts'
 
 const rsa = ssh2.utils.generateKeyPairSync('rsa', { bits: 2048 })
@@ -77,6 +84,41 @@ test('packets use prepared keys and share a write to the socket, also after a ne
   ;(await connected.promise).rekey()
   await exchanged
   await expectCheapEcho()
+})
+
+test('an upload stops at its limit until the server confirms data, but does not hang if the server waits for more', async () => {
+  let received = 0
+  const atLimit = Promise.withResolvers<void>()
+  const limit = 256 * 1024
+  // This server confirms nothing before half of its window is used.
+  const { client, sock } = await clientOfServer((connection) => {
+    connection.on('authentication', (login) => login.accept())
+    connection.on('session', (accept) =>
+      accept().on('exec', (start) => {
+        const channel = start()
+        channel.on('data', ({ length }: Buffer) => (received += length) >= limit && atLimit.resolve())
+        channel.on('end', () => channel.end())
+      }),
+    )
+  })
+  client.connect({ sock, username: 'root' })
+  await once(client, 'ready')
+  const session = await openSession(client)
+  vi.useFakeTimers({ toFake: ['setTimeout'] })
+  onTestFinished(() => void vi.useRealTimers())
+  startCommand(client, session, 'cat', () => {})
+  limitUnconfirmed(client, session, limit, () => true)
+  session.end(Buffer.alloc(12 * limit))
+  await atLimit.promise
+  // The answer to this follows all data that was sent before.
+  expect(await roundTripMs(client)).toBeLessThan(Infinity)
+  expect(received).toBe(limit)
+  vi.runOnlyPendingTimers()
+  await buffer(session)
+  expect(received).toBe(12 * limit)
+  const unanswered = roundTripMs(client)
+  sock.destroy()
+  expect([await unanswered, await roundTripMs(client)]).toEqual([Infinity, Infinity])
 })
 
 /** Starts a server, and opens a socket to it. The client has not begun its login. */
