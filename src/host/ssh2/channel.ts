@@ -84,8 +84,8 @@ function ending(channel: ClientChannel, client: Client, refusal: () => Error | u
   let exit: Ending | undefined
   channel.on('exit', (code: number | null, signal?: string) => {
     exit = code === null ? { kind: 'signal', signal: signal ?? 'a signal' } : { kind: 'exit', code }
-    // A background process of the command may keep the channel open
-    void soon().then(() => exit && resolve(exit))
+    // A background process of the command may keep the channel open. The timer must not delay the end of the program.
+    setTimeout(() => exit && resolve(exit), soonMs).unref()
   })
   channel.on('close', () => {
     if (exit !== undefined) return resolve(exit)
@@ -110,8 +110,10 @@ async function drained(socket: Duplex): Promise<void> {
 
 /** After a lost connection, its channels often end a moment before the connection itself. */
 async function soon(): Promise<undefined> {
-  await new Promise((resolve) => setTimeout(resolve, 100))
+  await new Promise((resolve) => setTimeout(resolve, soonMs))
 }
+
+const soonMs = 100
 
 /** sshd refused to open another session on this connection. */
 export class SessionRefused extends DeployError {}
