@@ -112,7 +112,8 @@ const whys = {
   after the login it reads each host with one script. The table of an \`up\` that has nothing to change shows both times. In
   \`node --cpu-prof\`, loading the modules takes about a sixth of the controller's time, and garbage collection 4%. No other function has
   more than 2%: most of it is code that runs for the first time.`,
-  status: `**Status**: in addition to what an \`up\` reads, it shakes hands with the client and peer port of each member.`,
+  status: `**Status**: in addition to what an \`up\` reads, it reads the rejected clients, shakes hands with the client and peer port of each
+  member, and fetches its metrics. All that runs at the same time, but takes more round trips than one command.`,
   rotate: `**New certificates**: etcd-deploy tries the new certificate on one member first, and then proves with handshakes that each member uses its
   new one and accepts those of all others.`,
   restart: `**Restarts**: before each member goes down, all hosts are read again, and the leadership is handed over. pyinfra checks only the member that

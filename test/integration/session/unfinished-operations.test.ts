@@ -21,20 +21,19 @@ beforeAll(async () => {
 
 afterAll(() => site.remove())
 
-/**
- * The first counted event is the lock, after the edit of the inventory. The second is the record on the hosts, before any member
- * changes.
- */
-const [asLocked, asRecorded] = [1, 2]
+/** The first counted event is the lock. The second is the record on the hosts, before any member changes. */
+const asRecorded = { killAt: 2 }
+/** The inventory is edited, but only the controller has the record. */
+const asEdited = { killAtStep: 'run' } as const
 
 test.each([
   ['member remove', ['node3'], asRecorded],
   ['member replace', ['node3'], asRecorded],
-  ['change-ip', ['node3', '--client-port', '2479'], asLocked],
-])('%s, killed before its first change, can be cancelled', { timeout: 120_000 }, async (name, args, killAt) => {
+  ['change-ip', ['node3', '--client-port', '2479'], asEdited],
+])('%s, killed before its first change, can be cancelled', { timeout: 120_000 }, async (name, args, kill) => {
   const before = readFileSync(site.file, 'utf8')
   const members = await memberIds()
-  const killed = await site.run([name, ...args, '--yes', '--no-snapshot'], { killAt })
+  const killed = await site.run([name, ...args, '--yes', '--no-snapshot'], kill)
   expect(killed.signal, eventText(killed)).toBe('SIGKILL')
   const up = await site.run('up')
   expect(up.code, eventText(up)).toBe(3)
