@@ -4,6 +4,9 @@ export type ReadBytes = (position: number, length: number) => Uint8Array
 /** The database is damaged, incomplete or not from etcd. The message says why. */
 export class BrokenDatabase extends Error {}
 
+/** The file is on another machine, and these bytes are still missing here. The reading is repeated with them. */
+export class NotFetched extends Error {}
+
 const windowBytes = 1024 * 1024
 
 /** Reads a region of a file in small parts, as the region can be as large as the file. */

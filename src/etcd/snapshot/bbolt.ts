@@ -1,4 +1,4 @@
-import { BrokenDatabase, Region, type ReadBytes } from './bbolt-bytes.ts'
+import { BrokenDatabase, NotFetched, Region, type ReadBytes } from './bbolt-bytes.ts'
 import { headerBytes, type DatabaseMeta } from './bbolt-meta.ts'
 
 /** A key in a bucket, with its value or the bucket that it contains. */
@@ -69,7 +69,16 @@ export class Database {
     if (isLeaf) return this.#leaf(begin, end, count, take)
     const children = this.#children(begin, end, count)
     const first = from === undefined ? 0 : children.findLastIndex(([key]) => key.compare(from) <= 0)
-    for (const [, child] of children.slice(Math.max(first, 0))) this.#page(child, depth + 1, take, from)
+    let missing: NotFetched | undefined
+    for (const [, child] of children.slice(Math.max(first, 0)))
+      try {
+        this.#page(child, depth + 1, take, from)
+      } catch (error) {
+        if (!(error instanceof NotFetched)) throw error
+        // Continue, so that all missing pages of a level are fetched together.
+        missing = error
+      }
+    if (missing !== undefined) throw missing
   }
 
   #header(id: number, depth: number): { begin: number; end: number; isLeaf: boolean; count: number } {

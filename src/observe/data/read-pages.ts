@@ -1,26 +1,34 @@
 import { DeployError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
 import { hostOf } from '#engine/observe.ts'
 import { runScript } from '#engine/run-script.ts'
-import { BrokenDatabase, type ReadBytes } from '#etcd/snapshot/bbolt-bytes.ts'
+import { BrokenDatabase, NotFetched, type ReadBytes } from '#etcd/snapshot/bbolt-bytes.ts'
 import type { ObserveContext } from '../hosts.ts'
+import { FetchedBytes, totalBytes, type Range } from './fetched-bytes.ts'
 
 export type PageReader<T> = (read: ReadBytes, sizeBytes: number) => T
 
-/** Reads a few pages of a file that does not change, and leaves it on its host. Throws `BrokenDatabase`. */
+interface Limits {
+  sizeBytes: number
+  /** The reading fails if it needs more. */
+  maxBytes?: number
+}
+
+/** Reads some buckets of a file that does not change, and leaves it on its host. Throws `BrokenDatabase`. */
 export function readOnHost<T>(
   { connections, signal }: Pick<ObserveContext, 'connections' | 'signal'>,
-  { host, path, sizeBytes, timeoutMs = 60_000 }: { host: string; path: string; sizeBytes: number; timeoutMs?: number },
+  { host, path, timeoutMs = 60_000, ...limits }: Limits & { host: string; path: string; timeoutMs?: number },
   reader: PageReader<T>,
 ): Promise<T> {
-  const what = `read the header of ${path}`
-  return readInParts(reader, sizeBytes, async (position, length) => {
-    const text = 'dd if="$1" skip="$2" count="$3" iflag=skip_bytes,count_bytes bs=64K status=none'
-    const script = { text, args: [path, String(position), String(length)] }
+  const what = `read pages of ${path}`
+  return readInParts(reader, limits, async (ranges) => {
+    const numbers = ranges.flatMap(({ position, length }) => [String(position), String(length)])
+    const script = { text: readRanges, args: [path, ...numbers] }
     const chunks: Buffer[] = []
-    let received = 0
+    let leftBytes = totalBytes(ranges)
     // The pages have keys and hashes of passwords, so they pass beside sudo, which may record all other output.
     const stdoutTo = (chunk: Uint8Array): void => {
-      if ((received += chunk.length) > length) throw new BrokenDatabase('its host has sent too many bytes')
+      if ((leftBytes -= chunk.length) < 0) throw new BrokenDatabase('its host has sent too many bytes')
       chunks.push(Buffer.from(chunk))
     }
     const result = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs, stdoutTo })
@@ -28,6 +36,8 @@ export function readOnHost<T>(
     return Buffer.concat(chunks)
   })
 }
+
+const readRanges = shellFile(import.meta.url, './read-ranges.sh')
 
 export function unlessFailing<T>(
   { signal }: Pick<ObserveContext, 'signal'>,
@@ -39,43 +49,31 @@ export function unlessFailing<T>(
   })
 }
 
-/** `reader` is synchronous. Whenever it needs bytes that are missing, they are fetched and it starts again. */
+/**
+ * `reader` is synchronous. Whenever it needs bytes that are missing, they are fetched and it starts again. So the number
+ * of rounds grows with the depth of a bucket's tree, not with its size.
+ */
 export async function readInParts<T>(
   reader: PageReader<T>,
-  sizeBytes: number,
-  fetch: (position: number, length: number) => Promise<Uint8Array>,
+  { sizeBytes, maxBytes = usualMaxBytes }: Limits,
+  fetch: (ranges: readonly Range[]) => Promise<Uint8Array>,
 ): Promise<T> {
-  const parts: { at: number; bytes: Uint8Array }[] = []
-  const read: ReadBytes = (position, length) => {
-    const part = parts.find(({ at, bytes }) => at <= position && position + length <= at + bytes.length)
-    if (part === undefined) throw new NotFetched(position, length)
-    return part.bytes.subarray(position - part.at, position - part.at + length)
-  }
-  let fetched = 0
-  for (;;) {
+  const bytes = new FetchedBytes()
+  let leftBytes = maxBytes
+  for (let round = 0; round < maxRounds; round++) {
     try {
-      return reader(read, sizeBytes)
+      return reader(bytes.read, sizeBytes)
     } catch (error) {
       if (!(error instanceof NotFetched)) throw error
-      if (fetched > mostBytes) throw new BrokenDatabase('its header is too large')
-      const bytes = await fetch(error.position, Math.max(error.length, partBytes))
-      if (bytes.length < error.length) throw new BrokenDatabase('it is incomplete')
-      parts.push({ at: error.position, bytes })
-      fetched += bytes.length
     }
+    const ranges = bytes.takeMissing()
+    if ((leftBytes -= totalBytes(ranges)) < 0) break
+    bytes.add(ranges, await fetch(ranges))
   }
+  throw new BrokenDatabase('too many of its pages are needed')
 }
 
-const partBytes = 32 * 1024
-const mostBytes = 8 * 1024 * 1024
-
-class NotFetched extends Error {
-  readonly position: number
-  readonly length: number
-
-  constructor(position: number, length: number) {
-    super()
-    this.position = position
-    this.length = length
-  }
-}
+/** Enough for three million leases. */
+const usualMaxBytes = 256 * 2 ** 20
+/** Only a forged file needs more. */
+const maxRounds = 256

@@ -23,8 +23,15 @@ export const readingDatabases: Models = {
   },
   'features/recovery/restore/read-unused-database.sh': (call) =>
     call.machine.files.has(call.args[0] ?? '') ? unusedDatabase(call).toString('latin1') : '',
-  'dd if="$1" skip="$2" count="$3" iflag=skip_bytes,count_bytes bs=64K status=none': (call) =>
-    pieceOf(call).toString('latin1'),
+  'observe/data/read-ranges.sh': ({ machine, args: [path, ...numbers] }) => {
+    const file = bytesAt(machine, path)
+    let text = ''
+    while (numbers.length > 0) {
+      const [position = 0, length = 0] = numbers.splice(0, 2).map(Number)
+      text += file.toString('latin1', position, position + length)
+    }
+    return text
+  },
   'transfer/send-piece.sh': (call) => (call.args[3] ? gzipSync(pieceOf(call)) : pieceOf(call)).toString('latin1'),
 }
 

@@ -3,12 +3,11 @@ import { existsSync } from 'node:fs'
 import { DeployError } from '#base/errors.ts'
 import { writeRecord, type Intent } from '#engine/intent.ts'
 import type { Problem } from '#engine/problem.ts'
-import { BrokenDatabase, type ReadBytes } from '#etcd/snapshot/bbolt-bytes.ts'
 import { combinePatches, type DatabasePatch } from '#etcd/snapshot/bbolt-patch.ts'
 import { changesAfter, removalPatch, storedRevision, type Lock } from '#etcd/snapshot/locks.ts'
 import { readSnapshot } from '#features/past/api.ts'
 import type { NodeName } from '#inventory/model.ts'
-import { unlessFailing } from '#observe/data/read-pages.ts'
+import { unlessFailing, type PageReader } from '#observe/data/read-pages.ts'
 import { contextOf, type Session } from '#session/session.ts'
 import { withLocks } from '#session/with-locks.ts'
 import { findSource } from '../on-hosts/find-source.ts'
@@ -136,22 +135,13 @@ function uncheckedWarning(locks: readonly Lock[]): Problem {
   return { error: new DeployError({ code: 'locks-not-read', message, next }), warning: true }
 }
 
-/**
- * Returns undefined if the database is missing or lags. Gives up on a long tail, because each page costs a round trip
- * while the cluster is down.
- */
+/** Returns undefined if the database is missing or lags. Gives up on a long tail, as the cluster is down meanwhile. */
 async function lastWrites(session: Session, database: HostFile, revision: number): Promise<Lock[] | undefined> {
   const file = session.connections.has(database.host) ? await findFile(session, database) : undefined
   if (file === undefined) return undefined
-  return readPages(session, file, (read, sizeBytes) => {
-    if (storedRevision(read, sizeBytes) < revision) return undefined
-    let reads = 0
-    const limited: ReadBytes = (position, length) => {
-      if (++reads > maxReads) throw new BrokenDatabase('it has too many new writes')
-      return read(position, length)
-    }
-    return changesAfter(limited, sizeBytes, revision)
-  })
+  const tail: PageReader<Lock[] | undefined> = (read, sizeBytes) =>
+    storedRevision(read, sizeBytes) < revision ? undefined : changesAfter(read, sizeBytes, revision)
+  return readPages(session, file, tail, { maxBytes: maxTailBytes })
 }
 
-const maxReads = 200
+const maxTailBytes = 16 * 2 ** 20

@@ -18,8 +18,13 @@ import { databaseOf } from '../restore/copy-database.ts'
 /** A database on the controller or on a host. */
 export type Place = { file: string } | HostFile
 
-export async function readPages<T>(session: Session, place: Place, reader: PageReader<T>): Promise<T> {
-  if ('host' in place) return readOnHost(session, place, reader)
+export async function readPages<T>(
+  session: Session,
+  place: Place,
+  reader: PageReader<T>,
+  limit: { maxBytes?: number } = {},
+): Promise<T> {
+  if ('host' in place) return readOnHost(session, { ...place, ...limit }, reader)
   return glanceAt(place.file, ({ descriptor }) => reader(bytesOf(descriptor), fstatSync(descriptor).size))
 }
 

@@ -25,9 +25,10 @@ test.each([
     ],
   })
   let fetched = 0
-  const facts = await readInParts(factsOf, file.length, (position, length) => {
-    fetched += length
-    return Promise.resolve(file.subarray(position, position + length))
+  const facts = await readInParts(factsOf, { sizeBytes: file.length }, (ranges) => {
+    const bytes = Buffer.concat(ranges.map(({ position, length }) => file.subarray(position, position + length)))
+    fetched += bytes.length
+    return Promise.resolve(bytes)
   })
   expect(facts).toEqual({ totalSizeBytes: file.length, clusterVersion: '3.5.0', authEnabled: true, compacted: 90 })
   expect(fetched).toBeLessThan(file.length / 8)
@@ -35,5 +36,5 @@ test.each([
 
 test.each([0, 100_000])('a file of which %i zeros arrive is broken', async (length) => {
   const zeros = (): Promise<Uint8Array> => Promise.resolve(new Uint8Array(length))
-  await expect(readInParts(factsOf, 2 ** 30, zeros)).rejects.toThrow(BrokenDatabase)
+  await expect(readInParts(factsOf, { sizeBytes: 2 ** 30 }, zeros)).rejects.toThrow(BrokenDatabase)
 })
