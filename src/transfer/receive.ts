@@ -1,4 +1,4 @@
-import { writeSync } from 'node:fs'
+import { existsSync, writeSync } from 'node:fs'
 import { open, rm, type FileHandle } from 'node:fs/promises'
 import { basename, dirname, resolve } from 'node:path'
 
@@ -8,6 +8,7 @@ import type { Emit } from '#engine/events.ts'
 import { newGrowth, setSize } from '#etcd/snapshot/growth.ts'
 import { knownFacts } from '#etcd/snapshot/known-facts.ts'
 import { runJob, threadFromBytes } from '#etcd/snapshot/run-job.ts'
+import { snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
 import type { SnapshotSum } from '#etcd/snapshot/snapshot-sum.ts'
 import { bytesText } from '#ui/units.ts'
 import { claimPart, giveName, refuseExisting } from './part-files.ts'
@@ -22,7 +23,7 @@ export interface Receiving {
   /** After an interruption, returns false if the source is lost with it. */
   canResume?: () => boolean
   addsChecksum?: boolean
-  /** An earlier file is replaced, but stays if the download fails. */
+  /** An earlier file is replaced, but stays if the download fails, or brings no valid database. */
   replaces?: boolean
   damaged: (why: string) => SourceFailed
 }
@@ -46,6 +47,9 @@ export interface GrowingFile {
 /** The source is missing or damaged, so that the bytes so far are of no use. */
 export class SourceFailed extends DeployError {}
 
+/** The source has arrived, but is no valid database. So the earlier file has stayed. */
+export class EarlierCopyKept extends SourceFailed {}
+
 /** Hashes a snapshot while `fill` writes it. The file gets its name only once verified. */
 export async function receiveSnapshot(
   receiving: Receiving,
@@ -67,6 +71,7 @@ export async function receiveSnapshot(
     const sum = await local.end()
     if (addsChecksum) local.write(Buffer.from(sum.sha256, 'hex'))
     else if (sum.broken !== undefined) throw receiving.damaged(sum.broken)
+    if (replaces && existsSync(file)) await refuseInvalid(path, receiving)
     await keep(handle, local.synced(), path, { file, replaces }).catch(explained(file))
     const known = { sizeBytes: local.sizeBytes(), sha256: addsChecksum ? sum.sha256WithSum : sum.sha256 }
     knownFacts(handle.fd).sum = known
@@ -81,6 +86,16 @@ export async function receiveSnapshot(
         message: `the same command resumes the download: ${path} has ${bytesText(local.sizeBytes())}`,
       })
   }
+}
+
+/** A member's database has no checksum of its own, so a complete copy can still be damaged. */
+async function refuseInvalid(part: string, { file, damaged }: Receiving): Promise<void> {
+  await snapshotStatus(part).catch((error: unknown) => {
+    if (!(error instanceof DeployError)) throw error
+    const { host, tried } = damaged('')
+    const message = `the database is damaged, so its earlier copy stays: ${file}`
+    throw new EarlierCopyKept({ host, message, tried, answered: error.answered, cause: error })
+  })
 }
 
 async function openPart(file: string, resumesAs: string | undefined) {

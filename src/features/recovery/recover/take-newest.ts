@@ -69,15 +69,17 @@ async function choose(
     .map(({ name }) => name)
   const copyOf = (name: NodeName): string => copyPath(session, clusterId, name)
   const readings = await (onHosts ? readOnHosts(session, names) : readCopies(session, names, copyOf))
-  const sources = found.map((source) => {
+  const examined = found.map((source) => {
     const reading = readings[names.indexOf(source.name)]
     return reading === undefined ? source : { ...source, doubt: doubts.get(source.name), ...reading }
   })
+  const sources = [...examined, ...readings.flatMap(({ earlierCopy }) => earlierCopy ?? [])]
   const [newest] = newestFirst(sources.filter(({ name }) => side?.includes(name)))
   const chosen = chooseSource(sources, newest?.name ?? from, command)
   for (const source of sources)
     emit({ type: 'note', message: `${source === chosen ? 'source' : 'not used'}: ${sourceText(source)}` })
-  for (const name of onHosts ? [] : names) if (name !== chosen.name) rmSync(copyOf(name))
+  for (const [index, name] of (onHosts ? [] : names).entries())
+    if (name !== chosen.name && readings[index]?.earlierCopy === undefined) rmSync(copyOf(name))
   for (const { name, point, data: unused } of sources)
     if (name !== chosen.name && point?.replay !== undefined && unused !== undefined) rmSync(unused.file)
   const data = chosen.data ?? (await readable(session, chosen))
@@ -92,7 +94,7 @@ async function choose(
   return { chosen: { ...chosen, data }, compared: sources }
 }
 
-type SurvivorData = Pick<FoundSource, 'data' | 'revision' | 'keys' | 'sum' | 'doubt'>
+type SurvivorData = Pick<FoundSource, 'data' | 'revision' | 'keys' | 'sum' | 'doubt'> & { earlierCopy?: FoundSource }
 
 async function readOnHosts(session: Session, names: readonly NodeName[]): Promise<SurvivorData[]> {
   const places = names.map((host) => ({ host, path: databaseOf(session.cluster, host) }))
@@ -104,8 +106,17 @@ async function readCopies(
   names: readonly NodeName[],
   copyOf: (name: NodeName) => string,
 ): Promise<SurvivorData[]> {
-  for (const name of names) await copyDatabase(session, name, copyOf(name))
-  return Promise.all(names.map((name) => readCopy(copyOf(name), session.signal)))
+  const damaged = new Set<NodeName>()
+  for (const name of names) if (!(await copyDatabase(session, name, copyOf(name)))) damaged.add(name)
+  const read = async (name: NodeName): Promise<SurvivorData> => {
+    const file = copyOf(name)
+    const copy = await readCopy(file, session.signal)
+    if (!damaged.has(name)) return copy
+    // The member may have served since that copy, so it does not count as the member's data.
+    const earlierCopy: FoundSource = { ...copy, kind: 'file', name: file, label: `an earlier copy of ${name}` }
+    return { ...unreadable('it is damaged'), earlierCopy }
+  }
+  return Promise.all(names.map(read))
 }
 
 async function readCopy(file: string, signal: AbortSignal): Promise<SurvivorData> {

@@ -105,6 +105,7 @@ async function readMembers(session: Session, observed: ObservedState, scratch: s
         )
   try {
     for (const copy of copies) {
+      rmSync(scratch, { force: true })
       await copy()
       for (const [id, ttlS] of await leaseTtlsOf(scratch, session.signal)) ttls.set(id, ttlS)
       // The other members hardly know more, and the cluster is down meanwhile.

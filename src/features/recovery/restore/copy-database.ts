@@ -9,18 +9,18 @@ import type { Cluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { databaseFile } from '#observe/data/stored-database.ts'
 import type { Session } from '#session/session.ts'
-import { receiveSnapshot, SourceFailed } from '#transfer/receive.ts'
+import { EarlierCopyKept, receiveSnapshot, SourceFailed } from '#transfer/receive.ts'
 
 /**
  * Copies the database of a stopped member, and appends its SHA-256, which makes it an ordinary snapshot. Replaces an
- * earlier copy. With `mayBeInUse`, the member may run. Such a copy may be inconsistent, so never restore it.
+ * earlier copy, or returns false if the database is damaged. With `mayBeInUse`, the member may run. Such a copy may be inconsistent, so never restore it.
  */
 export async function copyDatabase(
   { cluster, connections, signal, emit }: Session,
   host: NodeName,
   file: string,
   { mayBeInUse = false } = {},
-): Promise<void> {
+): Promise<boolean> {
   const named = { id: `database-${host}`, what: `copy the database of ${host}` }
   const failed = (facts: { code: number; stderr: string }): SourceFailed =>
     new SourceFailed({
@@ -28,7 +28,7 @@ export async function copyDatabase(
       next: 'run the same command again; if the disk is faulty, choose other data with --from',
     })
   const damaged = (stderr: string): SourceFailed => failed({ code: 0, stderr })
-  await task(emit, named, () =>
+  const copying = task(emit, named, () =>
     receiveSnapshot({ emit, file, sizeBytes: Infinity, addsChecksum: true, replaces: true, damaged }, async (local) => {
       const script = { text: mayBeInUse ? 'cat -- "$1"' : readUnused, args: [databaseOf(cluster, host)] }
       const stdoutTo = (chunk: Uint8Array): void => {
@@ -39,6 +39,13 @@ export async function copyDatabase(
       const result = await runScript(hostOf(connections, host), script, options)
       if (result.code !== 0) throw failed(result)
     }),
+  )
+  return copying.then(
+    () => true,
+    (error: unknown) => {
+      if (!(error instanceof EarlierCopyKept)) throw error
+      return false
+    },
   )
 }
 

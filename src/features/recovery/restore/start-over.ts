@@ -48,7 +48,12 @@ export async function rescueWrites(now: Situation): Promise<Pick<Restoration, 'r
     const copies: DataFile[] = []
     for (const name of served) {
       const file = copyPath(session, attempt.clusterId, name)
-      await copyDatabase(session, name, file)
+      if (!(await copyDatabase(session, name, file)))
+        session.emit({
+          type: 'warning',
+          host: name,
+          message: `its database is damaged, so an earlier copy is used, which may lack its last writes: ${file}`,
+        })
       const status = await snapshotStatus(file)
       copies.push({ label: name, file, sha256: status.sha256, revision: servedRevision(status) })
     }
