@@ -6,7 +6,7 @@ export { archiveIn, archiveOnHosts, type Archive } from './archive.ts'
 export type { BackupHost, BackupJson, ListedHost, RestoreRequest } from './backups/backup-model.ts'
 export { backupName, fetchedPath } from './backups/backup-name.ts'
 export { backupRemarks, doubtsAbout, markOfBackup, newestFirst, newestGood } from './backups/choose-backup.ts'
-export { copiesIn, type Copies } from './backups/copies.ts'
+export { copiedBackups, copiesIn, type Copies } from './backups/copies.ts'
 export { fetchBackup } from './backups/fetch-backup.ts'
 export { clockToleranceMs, timeOf } from './backups/parse-backups.ts'
 export {

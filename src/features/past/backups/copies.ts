@@ -35,7 +35,7 @@ export function copiesIn(directory: string): Copies | undefined {
 }
 
 /** The newest first. If several clusters copy into the directory, only those of this one. */
-export function copiedBackups(cluster: Cluster, { directory, files }: Copies): CopiedBackup[] {
+export function copiedBackups(cluster: Cluster | Pick<Cluster, 'name'>, { directory, files }: Copies): CopiedBackup[] {
   const descriptions = new Map(files.filter((file) => file.endsWith('.info')).map((file) => [keyOf(file), file]))
   const found = files.flatMap((file) => {
     const [, prefix, given] = backupName.exec(basename(file)) ?? []
@@ -48,7 +48,11 @@ export function copiedBackups(cluster: Cluster, { directory, files }: Copies): C
     const clusterId = facts.matching('cluster_id', /^[0-9a-f]{1,16}$/) ?? inFolder ?? '0'
     // A browser may have added " (1)", and a host any text.
     const name = given.replace(/[^\w.-]/g, '_').slice(0, 120)
-    const backup = backupOf(cluster, { host: directory, clusterId, name, description }, Date.now())
+    const backup = backupOf(
+      'nodes' in cluster ? cluster : undefined,
+      { host: directory, clusterId, name, description },
+      Date.now(),
+    )
     const owner = [facts.sentence('cluster'), prefix].find((each) => nameProblem(each ?? '') === undefined)
     return backup === undefined ? [] : [{ ...backup, file, owner: owner ?? cluster.name }]
   })

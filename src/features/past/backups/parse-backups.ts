@@ -38,10 +38,10 @@ interface Described extends Pick<BackupJson, 'host' | 'clusterId' | 'name'> {
 }
 
 /** Returns undefined for an unsafe name or cluster ID, and for a renamed backup without a valid description. */
-export function backupOf(cluster: Cluster, described: Described, nowMs: number): BackupJson | undefined {
+export function backupOf(cluster: Cluster | undefined, described: Described, nowMs: number): BackupJson | undefined {
   const { host, clusterId, name, description } = described
   // `recover --from` takes the names of both nodes and backups.
-  const isNode = cluster.nodes.some((node) => node.name === name)
+  const isNode = cluster?.nodes.some((node) => node.name === name) === true
   if (!plainName.test(name) || isNode || !clusterIdPattern.test(clusterId)) return undefined
   const facts = new Fields(description ?? '')
   const [named, revision] = [timeOf(name.slice(0, 20)), facts.number('revision')]
@@ -72,7 +72,7 @@ export function backupOf(cluster: Cluster, described: Described, nowMs: number):
     copyFailed: copied === null && facts.has('copy_failed'),
     member:
       facts.matching('member', memberPattern) ??
-      cluster.nodes.find((node) => clientUrls(cluster, node).includes(from))?.name ??
+      cluster?.nodes.find((node) => clientUrls(cluster, node).includes(from))?.name ??
       from,
     comparedWith: facts.matching('compared', memberPattern),
     notChecked: facts.sentence('uncompared') ?? (alarm === 'unknown' ? 'the alarms could not be read' : null),

@@ -3,7 +3,7 @@ import { basename } from 'node:path'
 
 import { DeployError, exitCode, refusedError, usageError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
-import { copiesIn } from '#features/past/api.ts'
+import { copiesIn, type Copies } from '#features/past/api.ts'
 import { nameProblem } from '#inventory/names.ts'
 import { confirmedOr } from '#session/confirm.ts'
 import { cleanLine } from '#ui/text.ts'
@@ -11,6 +11,7 @@ import { digestOf, largestState } from '../files.ts'
 import type { Opened } from '../format/stored.ts'
 import type { Vault } from '../format/vault.ts'
 import { entryText, headsOf, isSameCluster } from '../history.ts'
+import { lifetimeOf, lifetimesIn, refuseOverlap } from './lifetimes.ts'
 import type { Takeover } from './session.ts'
 
 interface Copy {
@@ -18,17 +19,24 @@ interface Copy {
   /** The cluster and the time in the name of the file. Root on a host can choose both. */
   of: string
   time: string
+  /** The name of the backup beside it. */
+  backup: string
 }
 
 /** Each file that does not open can cost a second of scrypt. */
 const mostFailures = 20
 
-/** Returns the newest state among the off-site copies in a directory. */
+/** Returns the newest state among the off-site copies in a directory, or among those of one etcd cluster. */
 export async function newestCopy(
   { options, vault, ask, emit }: Pick<Takeover, 'options' | 'vault' | 'ask' | 'emit'>,
   folder: string,
+  clusterId?: string,
 ): Promise<Opened> {
-  const { opened, skipped } = await openCopies(statesIn(folder, options.cluster), vault)
+  const { copies, states } = statesIn(folder, options.cluster)
+  const lifetimes = await lifetimesIn(copies, states[0]?.of ?? '')
+  const chosen = clusterId === undefined ? undefined : lifetimeOf(lifetimes, clusterId)
+  const wanted = states.filter(({ backup }) => chosen?.backups.has(backup) !== false)
+  const { opened, skipped } = await openCopies(wanted, vault)
   // Serials compare only within one cluster.
   const heads = headsOf(opened)
   const [last] = heads.toSorted((one, other) => other.at.localeCompare(one.at))
@@ -48,6 +56,8 @@ export async function newestCopy(
       next: 'use the passphrase that the cluster had when the copies were made',
       exitCode: exitCode.usage,
     })
+  const own = lifetimes.find(({ backups }) => backups.has(newest.backup)) ?? lifetimes[0]
+  if (chosen === undefined && foreign.length === 0 && own !== undefined) refuseOverlap(lifetimes, own)
   if (unread.length > 0) {
     const message = `the newest copies do not open; the next one is ${entryText(newest)}`
     const refusal = refusedError({
@@ -79,6 +89,8 @@ export async function newestCopy(
 
 const otherPassphrase = 'has another passphrase'
 
+type OpenedCopy = Opened & Pick<Copy, 'backup'>
+
 /** `isFirst`: no copy with a later name has opened. */
 type Skipped = Copy & { why: string; isFirst: boolean }
 
@@ -86,8 +98,11 @@ type Skipped = Copy & { why: string; isFirst: boolean }
  * Reads all copies, because one host could give the latest names to many old copies. Decrypts only the copies that no
  * decrypted state has replaced.
  */
-async function openCopies(copies: readonly Copy[], vault: Vault): Promise<{ opened: Opened[]; skipped: Skipped[] }> {
-  const opened: Opened[] = []
+async function openCopies(
+  copies: readonly Copy[],
+  vault: Vault,
+): Promise<{ opened: OpenedCopy[]; skipped: Skipped[] }> {
+  const opened: OpenedCopy[] = []
   const known = new Set<string>()
   const skipped = new Map<string, Skipped>()
   for (const copy of copies) {
@@ -97,7 +112,7 @@ async function openCopies(copies: readonly Copy[], vault: Vault): Promise<{ open
     if (known.has(id) || skipped.has(id)) continue
     const state = skipped.size < mostFailures ? await vault.open(sealed) : 'untried'
     if (typeof state !== 'string' && state.cluster === copy.of) {
-      opened.push(state)
+      opened.push({ ...state, backup: copy.backup })
       for (const each of [state, ...state.history]) known.add(each.id)
     } else {
       const why = typeof state === 'string' ? reasons[state] : `is of the cluster ${state.cluster}`
@@ -110,15 +125,17 @@ async function openCopies(copies: readonly Copy[], vault: Vault): Promise<{ open
 const reasons = { locked: otherPassphrase, damaged: 'is damaged', untried: 'was not tried, after so many failures' }
 
 /** The backup job names them `CLUSTER-TIME-NODE.state.age`. Returns the newest first. */
-function statesIn(folder: string, cluster: string | undefined): Copy[] {
+function statesIn(folder: string, cluster: string | undefined): { copies: Copies; states: Copy[] } {
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw usageError(`${folder} is not a directory`, 'name the directory with the off-site copies')
-  const copies = (copiesIn(folder)?.files ?? []).flatMap((path) => {
-    const [, of, time] = /^([^.].*)-(\d{4}-\d\d-\d\dT[\d-]{8}Z)-.+\.state\.age$/.exec(basename(path)) ?? []
+  const copies = copiesIn(folder)
+  const states = (copies?.files ?? []).flatMap((path) => {
+    const [, of, backup = '', time] =
+      /^([^.].*)-((\d{4}-\d\d-\d\dT[\d-]{8}Z)-.+)\.state\.age$/.exec(basename(path)) ?? []
     if (of === undefined || time === undefined || nameProblem(of) !== undefined) return []
-    return [{ path, of, time: time.replace(/-(\d\d)-(\d\d)Z$/, ':$1:$2Z') }]
+    return [{ path, of, backup, time: time.replace(/-(\d\d)-(\d\d)Z$/, ':$1:$2Z') }]
   })
-  if (copies.length === 0)
+  if (copies === undefined || states.length === 0)
     throw new DeployError({
       code: 'state-missing',
       message: `${folder} has no backup with a file CLUSTER-TIME-NODE.state.age beside it`,
@@ -128,11 +145,12 @@ function statesIn(folder: string, cluster: string | undefined): Copy[] {
       ],
       exitCode: exitCode.usage,
     })
-  const clusters = [...new Set(copies.map(({ of }) => of))]
+  const clusters = [...new Set(states.map(({ of }) => of))]
   if (cluster === undefined ? clusters.length > 1 : !clusters.includes(cluster))
     throw usageError(
       `${folder} has the states of: ${clusters.slice(0, 20).join(', ')}`,
       'choose one with --cluster NAME',
     )
-  return copies.filter(({ of }) => of === (cluster ?? of)).toSorted((one, other) => other.time.localeCompare(one.time))
+  const own = states.filter(({ of }) => of === (cluster ?? of))
+  return { copies, states: own.toSorted((one, other) => other.time.localeCompare(one.time)) }
 }

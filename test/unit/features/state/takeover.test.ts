@@ -82,6 +82,40 @@ test('among off-site copies the highest serial wins, and a newer copy that does 
   await expect(newest({})).rejects.toMatchObject({ code: 'state-missing' })
 })
 
+test('the user chooses if the copies show two clusters that served at the same time', async () => {
+  const { ana } = await twoControllers()
+  const production = await ana.change(() => ana.issue('one'))
+  // The restore of a drill continues the state of production.
+  const drill = await ana.change(() => ana.issue('two'))
+  const copy = (day: number, clusterId: string, state: Buffer): Record<string, string | Buffer> => {
+    const name = `prod-2026-11-${day}T06-00-00Z-node1`
+    return {
+      [`${name}.db`]: '',
+      [`${name}.info`]: `revision=5\ncluster_id=${clusterId}\n`,
+      [`${name}.state.age`]: state,
+    }
+  }
+  const newest = (files: Record<string, string | Buffer>, clusterId?: string) =>
+    newestCopy(
+      { options: {}, vault: quickVault(), ask: { confirm: async () => true } as never, emit: () => {} },
+      folderWith(files),
+      clusterId,
+    )
+  const restored = { ...copy(20, 'aaaa', production.sealed), ...copy(21, 'bbbb', drill.sealed) }
+  expect((await newest(restored)).id).toBe(drill.id)
+
+  const laterBackup = copy(22, 'aaaa', production.sealed)
+  const fromS = Date.parse('2026-11-21T07:00:00Z') / 1000
+  const laterJournal = { [`prod-aaaa-5-9-${fromS}-${fromS + 3600}-0123456789abcdef-node1.journal.gz`]: '' }
+  for (const later of [laterBackup, laterJournal])
+    await expect(newest({ ...restored, ...later })).rejects.toMatchObject({
+      code: 'clusters-overlap',
+      next: ['aaaa', 'bbbb'].map((id) => expect.stringContaining(`--cluster-id ${id}`)),
+    })
+  expect((await newest({ ...restored, ...laterBackup }, 'AAAA')).id).toBe(production.id)
+  await expect(newest(restored, 'cccc')).rejects.toMatchObject({ exitCode: 2 })
+})
+
 function folderWith(files: Record<string, string | Buffer>): string {
   const folder = temporaryFolder()
   for (const [name, content] of Object.entries(files)) {
