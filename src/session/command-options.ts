@@ -47,7 +47,8 @@ export const abort = 'cancel the unfinished operation, if it has changed nothing
 export const acceptNewHostKeys = 'accept the keys of hosts that are not in known_hosts'
 export const allowOldAuth =
   'bring back the users and passwords of the data, and leave authentication off if it was off there'
-export const allowOldLocks = 'also bring back outdated keys with a lease of up to 5 minutes, such as leader keys'
+export const allowOldLocks =
+  'restore all leases and their keys unchanged, also outdated locks, and do not wait for Vault to step down'
 export const allowOldPassword = 'set a password of a user again although it was replaced'
 export const allowDowntime = 'continue even if the cluster loses its quorum temporarily'
 export const allowUndelivered =

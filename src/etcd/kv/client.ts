@@ -28,6 +28,14 @@ export class KvClient {
     return rangeAnswer(await this.#call({ method: 'KV/Range', what: 'read keys', request, ...mostBytes }))
   }
 
+  /** Reads single keys with one request. etcd accepts as many as `max-txn-ops`. */
+  async getAll(keys: readonly Buffer[]): Promise<KeyValue[]> {
+    // The guard never holds.
+    const guards = [{ key: allKeys.key, modRevision: Number.MAX_SAFE_INTEGER }]
+    const request = txnRequest({ guards, writes: [], otherwise: keys })
+    return txnAnswer(await this.#call({ method: 'KV/Txn', what: 'read keys', request, mostBytes: 8 * pageBytes })).found
+  }
+
   /** The newest revision and the ID of the cluster. */
   head(): Promise<Pick<RangeAnswer, 'revision' | 'clusterId'>> {
     return this.range({ key: allKeys.key }, { countOnly: true })

@@ -25,13 +25,17 @@ export function lockOf({ key, value, lease, createRevision, version }: Omit<KeyV
   return { key: key.toString('latin1'), value: value.toString('latin1'), lease, createRevision, version }
 }
 
-/** Returns the TTL of each short lease. Reads only a few pages. Like all functions here, it throws `BrokenDatabase`. */
+/** Returns the TTL of each lease. Reads no keys. Like all readers here, it throws `BrokenDatabase`. */
+export function storedTtls(read: ReadBytes, sizeBytes: number): Map<bigint, number> {
+  return new Map(leasesIn(read, sizeBytes).map(({ id, ttlS }) => [id, ttlS]))
+}
+
+export function shortOf(ttls: ReadonlyMap<bigint, number>): Map<bigint, number> {
+  return new Map([...ttls].filter(([, ttlS]) => ttlS <= maxLockTtlS))
+}
+
 export function shortLeases(read: ReadBytes, sizeBytes: number): Map<bigint, number> {
-  return new Map(
-    leasesIn(read, sizeBytes)
-      .filter(({ ttlS }) => ttlS <= maxLockTtlS)
-      .map(({ id, ttlS }) => [id, ttlS]),
-  )
+  return shortOf(storedTtls(read, sizeBytes))
 }
 
 /** Reads the whole database. */

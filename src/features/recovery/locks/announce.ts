@@ -23,6 +23,7 @@ import {
   lostLocksWarning,
   namesText,
   storedLockMessages,
+  withoutHeartbeats,
   type Message,
 } from './messages.ts'
 import { patroniAtRisk, patroniScopes, patroniSteps, stepsAfter, stepsBefore, type PatroniAtRisk } from './patroni.ts'
@@ -78,7 +79,8 @@ export class RestoredLocks {
     const leftOut = keepsAll ? [] : keysWithout(stored.locks, current)
     const presentAt = present?.revision ?? earlier?.presentAt
     const facts = { hasPresent: presentAt !== undefined, hasTime: time !== undefined }
-    for (const event of keepsAll ? [allComeBack] : storedLockMessages(leftOut, current, facts)) this.#print(event)
+    for (const event of keepsAll ? [allComeBack] : storedLockMessages(withoutHeartbeats(leftOut), current, facts))
+      this.#print(event)
     if (known !== undefined) this.#warnOfLost(keysWithout(present?.locks ?? [], keepsAll ? stored.locks : current))
     this.#print(clients)
     const hasPatroni = await this.#guardPatroni(stored, atRisk)
@@ -131,7 +133,9 @@ export class RestoredLocks {
   }
 
   #warnOfLost(keys: readonly string[]): void {
-    const further = keys.filter((key) => !this.#lost.has(key)).toSorted()
+    const further = withoutHeartbeats(keys)
+      .filter((key) => !this.#lost.has(key))
+      .toSorted()
     if (further.length > 0) this.#print(lostLocksWarning(further))
     if (this.#present?.isComplete === false) this.#print(locksUnknown)
     for (const key of further) this.#lost.add(key)
@@ -197,7 +201,7 @@ export class RestoredLocks {
 
   async #judge(stored: StoredLocks, timeMs: number | undefined, earlier?: RecordedLocks): Promise<Judgement> {
     // If a later reading fails, the earlier one counts. `withFinalLocks` adds the writes since.
-    const present = (this.#present = (await readPresent(this.#now, stored.locks, this.#present)) ?? this.#present)
+    const present = (this.#present = (await readPresent(this.#now, stored, this.#present)) ?? this.#present)
     const current =
       present === undefined && earlier !== undefined
         ? recordedLocks(stored, earlier)

@@ -66,10 +66,31 @@ export function clientsMessage(cluster: Cluster, reading?: ClientReading): Messa
   }
 }
 
-/** Keys that look like a lock come first, so that a long list of heartbeats does not hide them. */
+/** kube-apiserver writes these keys again by itself, so they need no warning. */
+export function withoutHeartbeats(keys: readonly string[]): string[] {
+  return keys.filter((key) => !key.includes('/masterleases/'))
+}
+
+const maxNames = 10
+const maxPrefixes = 5
+
+/** Of a long list, names only the keys that look like a lock, and counts the others by their prefix. */
 export function namesText(keys: readonly string[]): string {
-  const rank = (key: string): number => Number(!/leader|lock|elect/i.test(key))
-  const shown = keys.toSorted((a, b) => rank(a) - rank(b)).slice(0, 10)
-  const more = keys.length > shown.length ? ` and ${countText(keys.length - shown.length, 'other key')}` : ''
-  return shown.map((key) => cleanLine(Buffer.from(key, 'latin1').toString(), 100)).join(', ') + more
+  const { locks = [], others = [] } = Object.groupBy(keys, (key) =>
+    /leader|lock|elect/i.test(key) ? 'locks' : 'others',
+  )
+  if (keys.length <= maxNames) return [...locks, ...others].map(keyText).join(', ')
+  const groups = Map.groupBy([...locks.slice(maxNames), ...others], (key) => /^\/?[^/]+\//.exec(key)?.[0] ?? '')
+  const largest = [...groups]
+    .filter(([prefix]) => prefix !== '')
+    .toSorted(([, a], [, b]) => b.length - a.length)
+    .slice(0, maxPrefixes)
+  const named = locks.slice(0, maxNames)
+  const rest = largest.reduce((left, [, group]) => left - group.length, keys.length - named.length)
+  const counts = largest.map(([prefix, group]) => `${countText(group.length, 'key')} in ${keyText(prefix)}`)
+  return [...named.map(keyText), ...counts, ...(rest > 0 ? [countText(rest, 'other key')] : [])].join(', ')
+}
+
+function keyText(key: string): string {
+  return cleanLine(Buffer.from(key, 'latin1').toString(), 100)
 }

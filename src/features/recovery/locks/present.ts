@@ -1,9 +1,7 @@
-import pLimit from 'p-limit'
-
 import { task } from '#engine/task.ts'
-import type { KvClient } from '#etcd/kv/client.ts'
+import type { EndpointStatus } from '#etcd/etcdctl-output.ts'
 import { prefixRange } from '#etcd/kv/model.ts'
-import { lockOf, maxLockTtlS, type Lock } from '#etcd/snapshot/locks.ts'
+import { maxLockTtlS, type Lock } from '#etcd/snapshot/locks.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import { isLeader, isLeaderless } from '#observe/members.ts'
 import { reachedHosts } from '#observe/state.ts'
@@ -11,7 +9,9 @@ import { openKv } from '#session/kv/open.ts'
 import type { Session } from '#session/session.ts'
 import type { Situation } from '../restore/situation.ts'
 import { queueOf } from './decide.ts'
+import { bytesOf, inParallel, listLockedKeys, readKeys, type KeyReader } from './leased-keys.ts'
 import { patroniKeys } from './patroni.ts'
+import type { StoredLocks } from './stored.ts'
 
 /** The locks and some other keys of the cluster that a restore replaces. */
 export interface Present {
@@ -31,30 +31,42 @@ export interface Present {
  */
 export async function readPresent(
   { session, observed, clusterId }: Situation,
-  stored: readonly Lock[],
+  stored: StoredLocks,
   earlier: Present | undefined,
 ): Promise<Present | undefined> {
-  const readFrom = async (name: string): Promise<Present> => {
+  const readFrom = async (name: string, status: EndpointStatus | undefined): Promise<Present> => {
     const kv = await openKv(session, name)
-    return task(session.emit, { id: 'present-locks', what: `read the present locks from ${name}` }, () =>
-      readKeys(session, kv, stored, earlier),
-    ).finally(() => kv.close())
+    const named = { id: 'present-locks', what: `read the present locks from ${name}` }
+    const settings = session.cluster.nodes.find((node) => node.name === name)?.settings
+    const reader: KeyReader = {
+      kv,
+      batchSize: Math.min(128, Number(settings?.['max-txn-ops'] ?? 128)),
+      sizeBytes: status?.dbSizeInUseBytes ?? status?.dbSizeBytes ?? Infinity,
+      onState: (state) => session.emit({ type: 'progress', ...named, host: '', state }),
+    }
+    return task(session.emit, named, () => presentIn(session, reader, stored, earlier)).finally(() => kv.close())
   }
   if (clusterId === undefined) return undefined
   const serving = reachedHosts(observed).filter(([, on]) => on.etcd?.status !== undefined && !isLeaderless(on))
   // Other members pass each question about a lease on to the leader.
-  for (const [name] of serving.toSorted(([, a], [, b]) => Number(isLeader(b)) - Number(isLeader(a)))) {
-    const present = await unlessFailing(session, readFrom(name))
+  for (const [name, on] of serving.toSorted(([, a], [, b]) => Number(isLeader(b)) - Number(isLeader(a)))) {
+    const present = await unlessFailing(session, readFrom(name, on.etcd?.status))
     if (present !== undefined) return present
   }
   return undefined
 }
 
-async function readKeys(session: Session, kv: KvClient, stored: readonly Lock[], earlier?: Present): Promise<Present> {
+async function presentIn(
+  session: Session,
+  reader: KeyReader,
+  { locks: stored, allTtls }: StoredLocks,
+  earlier: Present | undefined,
+): Promise<Present> {
+  const { kv } = reader
   const ttls = new Map(earlier?.ttls)
-  const leased = earlier?.isComplete === false ? undefined : await unlessFailing(session, lockedKeys(kv, ttls))
-  const read = async (names: readonly string[]): Promise<Lock[]> =>
-    (await inParallel(new Set(names), (key) => kv.range({ key: bytesOf(key) }))).flatMap(({ kvs }) => kvs.map(lockOf))
+  const leased =
+    earlier?.isComplete === false ? undefined : await unlessFailing(session, listLockedKeys(reader, ttls, allTtls))
+  const read = (names: readonly string[]): Promise<Lock[]> => readKeys(reader, names)
   const list = async (prefixes: readonly string[]): Promise<string[]> => {
     const listing = { keysOnly: true, limit: maxKeysInPrefix } as const
     const lists = await inParallel(new Set(prefixes), (prefix) => kv.range(prefixRange(bytesOf(prefix)), listing))
@@ -71,29 +83,6 @@ async function readKeys(session: Session, kv: KvClient, stored: readonly Lock[],
   const keys = new Map([...newer, ...found, ...further].map((each) => [each.key, each]))
   const locks = [...keys.values()].filter(({ lease }) => lease !== 0n && (ttls.get(lease) ?? 0) <= maxLockTtlS)
   return { revision, keys, locks, ttls, isComplete: leased !== undefined }
-}
-
-/** Lists the keys of all short leases, and completes `ttls`. Gives up after some time, as each lease costs a call. */
-async function lockedKeys(kv: KvClient, ttls: Map<bigint, number>): Promise<string[] | undefined> {
-  const endMs = Date.now() + maxListingMs
-  const lists = await inParallel(await kv.leases(), async (id) => {
-    if (Date.now() > endMs) return undefined
-    const ttlS = ttls.get(id) ?? (await kv.leaseTtl(id)) ?? 0
-    ttls.set(id, ttlS)
-    return ttlS > maxLockTtlS ? [] : kv.leasedKeys(id)
-  })
-  return lists.every((keys) => keys !== undefined) ? lists.flat().map((key) => key.toString('latin1')) : undefined
-}
-
-const maxListingMs = 30_000
-
-function inParallel<T, R>(all: Iterable<T>, call: (each: T) => Promise<R>): Promise<R[]> {
-  const limit = pLimit(64)
-  return limit.map(all, call).finally(() => limit.clearQueue())
-}
-
-function bytesOf(key: string): Buffer {
-  return Buffer.from(key, 'latin1')
 }
 
 /** Patroni has about ten keys per cluster, but other programs may share its prefix. */

@@ -1,11 +1,17 @@
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+
 import { DeployError, refusedError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
+import { hostOf } from '#engine/observe.ts'
 import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
 import { locksInFile } from '#etcd/snapshot/continued-file.ts'
-import { lockOf, shortLeases, storedRevision, type Lock } from '#etcd/snapshot/locks.ts'
+import { lockOf, shortOf, storedRevision, storedTtls, type Lock } from '#etcd/snapshot/locks.ts'
 import { leasedKeysOnHost } from '#features/backups/api.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { unlessFailing } from '#observe/data/read-pages.ts'
 import type { Session } from '#session/session.ts'
+import { downloadFile } from '#transfer/download.ts'
 import type { HostFile } from '../on-hosts/host-file.ts'
 import { readPages, type Place } from '../users/read.ts'
 
@@ -13,6 +19,8 @@ import { readPages, type Place } from '../users/read.ts'
 export interface StoredLocks {
   ttls: ReadonlyMap<bigint, number>
   locks: readonly Lock[]
+  /** Also of the long leases. */
+  allTtls?: ReadonlyMap<bigint, number>
 }
 
 export type ReadLocks = (place: Place) => Promise<StoredLocks>
@@ -29,18 +37,45 @@ export function lockReader(session: Session): ReadLocks {
 }
 
 async function readLocks(session: Session, place: Place): Promise<StoredLocks> {
-  const ttls = await readPages(session, place, shortLeases)
-  if (ttls.size === 0) return { ttls, locks: [] }
+  const allTtls = await readPages(session, place, storedTtls)
+  const ttls = shortOf(allTtls)
+  if (ttls.size === 0) return { ttls, allTtls, locks: [] }
   const locks = await ('host' in place
     ? locksOnHost(session, place, [...ttls.keys()])
     : locksInFile(place.file, session.signal))
-  return { ttls, locks: locks.toSorted((a, b) => (a.key < b.key ? -1 : 1)) }
+  return { ttls, allTtls, locks: locks.toSorted((a, b) => (a.key < b.key ? -1 : 1)) }
 }
 
+/** A host needs a process to list the keys of a lease, which takes about as long as a download of this size. */
+const bytesForLease = 256 * 1024
+
 async function locksOnHost(session: Session, file: HostFile, leases: readonly bigint[]): Promise<Lock[]> {
+  const isCopyFaster = leases.length * bytesForLease > file.sizeBytes
+  // The controller may lack the space for a copy.
+  const ofCopy = isCopyFaster ? await unlessFailing(session, locksInCopy(session, file)) : undefined
+  if (ofCopy !== undefined) return ofCopy
   const revision = await readPages(session, file, storedRevision)
   const work = `${clusterOn(session.cluster, file.host).paths.data}/member.restoring`
   return (await leasedKeysOnHost(session, { ...file, revision, work }, leases)).map(lockOf)
+}
+
+async function locksInCopy(session: Session, { host, path, sizeBytes }: HostFile): Promise<Lock[]> {
+  // The next run removes the copy of a killed one.
+  const copy = join(session.state.snapshotFolder(), `.${session.cluster.name}-locks.tmp`)
+  rmSync(copy, { force: true })
+  try {
+    // A member's database has no checksum at its end.
+    const remote = {
+      path,
+      sizeBytes,
+      what: `fetch the data from ${host}, to list its locks`,
+      addsChecksum: true as const,
+    }
+    await downloadFile(session, hostOf(session.connections, host), remote, copy)
+    return await locksInFile(copy, session.signal)
+  } finally {
+    rmSync(copy, { force: true })
+  }
 }
 
 function refuseUnread({ signal }: Session, error: unknown): never {

@@ -40,6 +40,7 @@ function timeText(time: string, now: Date): string {
   const minutes = Math.round((now.getTime() - Date.parse(time)) / 60_000)
   const short = time.replace(/\.\d+Z$/, 'Z')
   if (!(minutes >= 0)) return short
+  if (minutes === 0) return `${short} (less than a minute ago)`
   const [hours, days] = [Math.round(minutes / 60), Math.round(minutes / 1440)]
   const age = hours < 2 ? countText(minutes, 'minute') : days < 2 ? countText(hours, 'hour') : countText(days, 'day')
   return `${short} (${age} ago)`

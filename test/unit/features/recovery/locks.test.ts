@@ -86,7 +86,8 @@ test.each([[[]], [[0]], [[69]], [[1, 2, 64]]])('the record keeps the decision: %
 
 test('a long list of heartbeats does not hide the leader key, and keys stay text', () => {
   const keys = [...Array.from({ length: 20 }, (_, index) => `/nodes/${index}`), '/service/\u001B[2Jdb/leader']
-  expect(namesText(keys)).toMatch(/^\/service\/\P{C}*db\/leader, \/nodes\/0, .* and 11 other keys$/u)
+  expect(namesText(keys)).toMatch(/^\/service\/\P{C}*db\/leader, 20 keys in \/nodes\/$/u)
+  expect(namesText([...keys, 'flat', 'apps/a'])).toMatch(/, 20 keys in \/nodes\/, 1 key in apps\/, 1 other key$/)
 })
 
 const member = (scope: string, name: string): Lock => lock(`${scope}members/${name}`, '{"conn_url":"postgres://a"}')

@@ -106,6 +106,13 @@ test.each<[string, Setting]>([
   expect(output()).toMatch(/old-locks.*patronictl pause/)
 })
 
+test('the keys that kube-apiserver writes again cause no warning', async () => {
+  const heartbeat = { ...lock('', 'address'), key: '/registry/masterleases/10.0.0.1' }
+  const { locks, output } = restore({ serves: true, leader: 'db1', others: [heartbeat] })
+  await locks.decide(file, undefined)
+  expect(output()).not.toContain('masterleases')
+})
+
 test('a restore names the present locks that the data lacks, and gives its advice for clients, only once', async () => {
   const { locks, output } = restore({
     serves: true,
