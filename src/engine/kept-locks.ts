@@ -20,9 +20,14 @@ export class KeptLocks {
     try {
       return await operation()
     } finally {
-      this.#isKeeping = false
-      await this.release()
+      await this.end()
     }
+  }
+
+  /** Ends the keeping after the last change. What follows, such as a download, may take hours. */
+  async end(): Promise<void> {
+    this.#isKeeping = false
+    await this.release()
   }
 
   /** Takes over the locks of a part that has ended. Returns false outside of an operation. */

@@ -47,19 +47,25 @@ export function downloadFile(transfer: Transfer, host: Host, remote: RemoteFile,
     })
   const resumesAs = sizeBytes < largeBytes ? undefined : remote.resumesAs
   return task(emit, { id: `download-${host.name}`, what, host: host.name }, (onProgress) =>
-    receiveSnapshot({ emit, file, sizeBytes, resumesAs, addsChecksum, replaces, damaged: failed }, async (local) => {
-      const offset = local.sizeBytes()
-      const write = (chunk: Uint8Array): void => {
-        local.write(chunk)
-        onProgress(local.sizeBytes(), sizeBytes)
-      }
-      await inPieces({ offset, sizeBytes }, (piece) => receivePiece(host, { path, what, signal, failed }, piece, write))
-      if (!addsChecksum || offset === 0) return
-      // A database file has no checksum of its own, so compare a resumed download with the checksum of the host's file.
-      const options = { what, signal, timeoutMs: stallMs + timeForSize(sizeBytes) }
-      const { stdout } = await runScript(host, { text: 'sha256sum <"$1"', args: [path] }, options)
-      if (!stdout.startsWith((await local.end()).sha256)) throw failed('it has changed since the interrupted download')
-    }),
+    receiveSnapshot(
+      { emit, signal, file, sizeBytes, resumesAs, addsChecksum, replaces, damaged: failed },
+      async (local) => {
+        const offset = local.sizeBytes()
+        const write = (chunk: Uint8Array): void => {
+          local.write(chunk)
+          onProgress(local.sizeBytes(), sizeBytes)
+        }
+        await inPieces({ offset, sizeBytes }, (piece) =>
+          receivePiece(host, { path, what, signal, failed }, piece, write),
+        )
+        if (!addsChecksum || offset === 0) return
+        // A database file has no checksum of its own, so compare a resumed download with the checksum of the host's file.
+        const options = { what, signal, timeoutMs: stallMs + timeForSize(sizeBytes) }
+        const { stdout } = await runScript(host, { text: 'sha256sum <"$1"', args: [path] }, options)
+        if (!stdout.startsWith((await local.end()).sha256))
+          throw failed('it has changed since the interrupted download')
+      },
+    ),
   )
 }
 

@@ -15,6 +15,7 @@ import { claimPart, giveName, refuseExisting } from './part-files.ts'
 
 export interface Receiving {
   emit: Emit
+  signal?: AbortSignal
   file: string
   /** The expected size. */
   sizeBytes: number
@@ -89,9 +90,9 @@ export async function receiveSnapshot(
 }
 
 /** A member's database has no checksum of its own, so a complete copy can still be damaged. */
-async function refuseInvalid(part: string, { file, damaged }: Receiving): Promise<void> {
-  await snapshotStatus(part).catch((error: unknown) => {
-    if (!(error instanceof DeployError)) throw error
+async function refuseInvalid(part: string, { file, damaged, signal }: Receiving): Promise<void> {
+  await snapshotStatus(part, signal && { signal }).catch((error: unknown) => {
+    if (signal?.aborted === true || !(error instanceof DeployError)) throw error
     const { host, tried } = damaged('')
     const message = `the database is damaged, so its earlier copy stays: ${file}`
     throw new EarlierCopyKept({ host, message, tried, answered: error.answered, cause: error })

@@ -147,6 +147,7 @@ async function runParts(session: Session, options: OperationOptions, operation: 
   const atPause = async (isPassed: boolean): Promise<boolean> => isPassed && (await plan.mayPass?.(now)) !== false
   emit({ type: 'operation-step', operation: name, step: 'run' })
   const outcome = await (plan.run?.(now, about) ?? runRecorded(now, options, { ...about, atPause }, observed))
+  await session.keptLocks?.end()
   emit({ type: 'operation-step', operation: name, step: 'report' })
   await plan.report(now, outcome, about)
   if (open !== undefined)

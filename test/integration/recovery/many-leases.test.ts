@@ -10,7 +10,7 @@ import { directClient } from '../keys/client.ts'
 import { stopTimer } from '../support/backups.ts'
 import { expectEqualVoters, makeLarge } from '../support/large-database.ts'
 import { dataOn, expectEnd } from '../support/restores.ts'
-import { eventText, expectDone, summaryOf } from '../support/run-events.ts'
+import { eventText, expectDone, expectOneLock, summaryOf } from '../support/run-events.ts'
 import { clusterOn, long, three } from './lost-quorum.ts'
 
 // Service registries keep one lease for each instance.
@@ -35,6 +35,7 @@ test('a restore needs no command for each lease, from a file or from a backup on
     const run = await expectEnd(restore, 0, new RegExp(`still has them: ${count / 2} keys in /instances/"`))
     expect(eventText(run)).not.toMatch(/locks-lost|locks-not-read/)
     expect(mostCommands(run)).toBeLessThan(130)
+    expectOneLock(run)
     expect(await dataOn('node3')).toMatchObject({ keys: large + count })
     await expectEqualVoters(three)
   }

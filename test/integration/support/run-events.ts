@@ -71,3 +71,12 @@ export function ending({ code, signal, events }: Run): string {
 function isImportant({ type }: RunEvent): boolean {
   return type !== 'progress' && type !== 'command'
 }
+
+/** An operation takes its locks once, and releases them before its report, which may download for hours. */
+export function expectOneLock({ events }: Run): void {
+  const order = events.flatMap((event) => {
+    if (event.type === 'operation-step' && event.step === 'report') return 'report'
+    return event.type.startsWith('lock-') ? event.type : []
+  })
+  expect(order).toEqual(['lock-taken', 'lock-released', 'report'])
+}

@@ -40,7 +40,8 @@ export async function listLockedKeys(
   const leases = await kv.leases()
   const areMany = leases.length > few
   const isScanFaster = areMany && reader.sizeBytes < bytesForLease * leases.length
-  const scanned = isScanFaster ? await scanLeasedKeys(reader, endMs) : undefined
+  // On a slow link, the requests for each lease need the other half of the time.
+  const scanned = isScanFaster ? await scanLeasedKeys(reader, endMs - maxListingMs / 2) : undefined
   let done = 0
   const lists = await inParallel(scanned?.keys() ?? leases, async (id) => {
     if (Date.now() > endMs) return undefined

@@ -46,23 +46,28 @@ async function readLocks(session: Session, place: Place): Promise<StoredLocks> {
   return { ttls, allTtls, locks: locks.toSorted((a, b) => (a.key < b.key ? -1 : 1)) }
 }
 
-/** A host needs a process to list the keys of a lease, which takes about as long as a download of this size. */
+/** A host needs a process to list the keys of a lease. In that time, a fast link carries this many bytes. */
+const msForLease = 20
 const bytesForLease = 256 * 1024
 
 async function locksOnHost(session: Session, file: HostFile, leases: readonly bigint[]): Promise<Lock[]> {
   const isCopyFaster = leases.length * bytesForLease > file.sizeBytes
-  // The controller may lack the space for a copy.
-  const ofCopy = isCopyFaster ? await unlessFailing(session, locksInCopy(session, file)) : undefined
+  // The link may be slow, and the controller may lack the space for a copy.
+  const limitMs = 5000 + msForLease * leases.length
+  const ofCopy = isCopyFaster ? await unlessFailing(session, locksInCopy(session, file, limitMs)) : undefined
   if (ofCopy !== undefined) return ofCopy
   const revision = await readPages(session, file, storedRevision)
   const work = `${clusterOn(session.cluster, file.host).paths.data}/member.restoring`
   return (await leasedKeysOnHost(session, { ...file, revision, work }, leases)).map(lockOf)
 }
 
-async function locksInCopy(session: Session, { host, path, sizeBytes }: HostFile): Promise<Lock[]> {
+async function locksInCopy(session: Session, { host, path, sizeBytes }: HostFile, limitMs: number): Promise<Lock[]> {
   // The next run removes the copy of a killed one.
   const copy = join(session.state.snapshotFolder(), `.${session.cluster.name}-locks.tmp`)
   rmSync(copy, { force: true })
+  const late = new AbortController()
+  const timer = setTimeout(() => late.abort(new DeployError({ host, message: 'the download is too slow' })), limitMs)
+  const transfer = { emit: session.emit, signal: AbortSignal.any([session.signal, late.signal]) }
   try {
     // A member's database has no checksum at its end.
     const remote = {
@@ -71,9 +76,10 @@ async function locksInCopy(session: Session, { host, path, sizeBytes }: HostFile
       what: `fetch the data from ${host}, to list its locks`,
       addsChecksum: true as const,
     }
-    await downloadFile(session, hostOf(session.connections, host), remote, copy)
+    await downloadFile(transfer, hostOf(session.connections, host), remote, copy)
     return await locksInFile(copy, session.signal)
   } finally {
+    clearTimeout(timer)
     rmSync(copy, { force: true })
   }
 }

@@ -29,16 +29,19 @@ export async function copyDatabase(
     })
   const damaged = (stderr: string): SourceFailed => failed({ code: 0, stderr })
   const copying = task(emit, named, () =>
-    receiveSnapshot({ emit, file, sizeBytes: Infinity, addsChecksum: true, replaces: true, damaged }, async (local) => {
-      const script = { text: mayBeInUse ? 'cat -- "$1"' : readUnused, args: [databaseOf(cluster, host)] }
-      const stdoutTo = (chunk: Uint8Array): void => {
-        local.write(chunk)
-        emit({ type: 'progress', ...named, host, done: local.sizeBytes(), unit: 'bytes' })
-      }
-      const options = { what: named.what, signal, timeoutMs: 60_000, stdoutTo }
-      const result = await runScript(hostOf(connections, host), script, options)
-      if (result.code !== 0) throw failed(result)
-    }),
+    receiveSnapshot(
+      { emit, signal, file, sizeBytes: Infinity, addsChecksum: true, replaces: true, damaged },
+      async (local) => {
+        const script = { text: mayBeInUse ? 'cat -- "$1"' : readUnused, args: [databaseOf(cluster, host)] }
+        const stdoutTo = (chunk: Uint8Array): void => {
+          local.write(chunk)
+          emit({ type: 'progress', ...named, host, done: local.sizeBytes(), unit: 'bytes' })
+        }
+        const options = { what: named.what, signal, timeoutMs: 60_000, stdoutTo }
+        const result = await runScript(hostOf(connections, host), script, options)
+        if (result.code !== 0) throw failed(result)
+      },
+    ),
   )
   return copying.then(
     () => true,

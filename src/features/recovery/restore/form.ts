@@ -88,6 +88,7 @@ export async function formCluster(
     if (intent.stays !== true) await endIntent(intent, contextOf(locked))
     return error
   })
+  await session.keptLocks?.end()
   await deliverOrWarn(session, options)
   if (rejection !== undefined) throw rejection
   return outcome

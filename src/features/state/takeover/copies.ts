@@ -11,7 +11,7 @@ import { digestOf, largestState } from '../files.ts'
 import type { Opened } from '../format/stored.ts'
 import type { Vault } from '../format/vault.ts'
 import { entryText, headsOf, isSameCluster } from '../history.ts'
-import { lifetimeOf, lifetimesIn, refuseOverlap } from './lifetimes.ts'
+import { lifetimesIn, refuseOverlap, withSuccessors } from './lifetimes.ts'
 import type { Takeover } from './session.ts'
 
 interface Copy {
@@ -26,7 +26,7 @@ interface Copy {
 /** Each file that does not open can cost a second of scrypt. */
 const mostFailures = 20
 
-/** Returns the newest state among the off-site copies in a directory, or among those of one etcd cluster. */
+/** Returns the newest state among the off-site copies in a directory, or among those of one etcd cluster and its successors. */
 export async function newestCopy(
   { options, vault, ask, emit }: Pick<Takeover, 'options' | 'vault' | 'ask' | 'emit'>,
   folder: string,
@@ -34,8 +34,8 @@ export async function newestCopy(
 ): Promise<Opened> {
   const { copies, states } = statesIn(folder, options.cluster)
   const lifetimes = await lifetimesIn(copies, states[0]?.of ?? '')
-  const chosen = clusterId === undefined ? undefined : lifetimeOf(lifetimes, clusterId)
-  const wanted = states.filter(({ backup }) => chosen?.backups.has(backup) !== false)
+  const chosen = clusterId === undefined ? undefined : withSuccessors(lifetimes, clusterId)
+  const wanted = states.filter(({ backup }) => chosen?.some(({ backups }) => backups.has(backup)) !== false)
   const { opened, skipped } = await openCopies(wanted, vault)
   // Serials compare only within one cluster.
   const heads = headsOf(opened)
@@ -57,7 +57,7 @@ export async function newestCopy(
       exitCode: exitCode.usage,
     })
   const own = lifetimes.find(({ backups }) => backups.has(newest.backup)) ?? lifetimes[0]
-  if (chosen === undefined && foreign.length === 0 && own !== undefined) refuseOverlap(lifetimes, own)
+  if (chosen === undefined && own !== undefined) refuseOverlap(lifetimes, own)
   if (unread.length > 0) {
     const message = `the newest copies do not open; the next one is ${entryText(newest)}`
     const refusal = refusedError({

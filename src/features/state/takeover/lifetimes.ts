@@ -31,9 +31,10 @@ export async function lifetimesIn(copies: Copies, name: string): Promise<Lifetim
   return lifetimes.toSorted((one, other) => other.lastMs - one.lastMs)
 }
 
-export function lifetimeOf(all: readonly Lifetime[], clusterId: string): Lifetime {
+/** The states of the clusters that followed this one count too, as they have the later revocations. */
+export function withSuccessors(all: readonly Lifetime[], clusterId: string): Lifetime[] {
   const found = all.find((each) => each.clusterId === clusterId.toLowerCase())
-  if (found !== undefined) return found
+  if (found !== undefined) return all.filter((each) => each === found || each.firstMs > found.lastMs)
   throw usageError(`there is no backup of a cluster with the ID ${clusterId}`, all.map(choiceText))
 }
 

@@ -102,7 +102,8 @@ test('the user chooses if the copies show two clusters that served at the same t
       clusterId,
     )
   const restored = { ...copy(20, 'aaaa', production.sealed), ...copy(21, 'bbbb', drill.sealed) }
-  expect((await newest(restored)).id).toBe(drill.id)
+  // After an ordinary restore, even the older data gets the newer state, which has all revocations.
+  expect([(await newest(restored)).id, (await newest(restored, 'aaaa')).id]).toEqual([drill.id, drill.id])
 
   const laterBackup = copy(22, 'aaaa', production.sealed)
   const fromS = Date.parse('2026-11-21T07:00:00Z') / 1000
