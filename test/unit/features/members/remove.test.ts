@@ -15,6 +15,7 @@ import type { Move } from '#inventory/move.ts'
 import { createPki, openPki } from '#pki/open.ts'
 import { beginOperation } from '#session/operation/record.ts'
 import { readOperation, writeOperation } from '#state/record-file.ts'
+import * as asking from '#ui/ask.ts'
 import { FakeCluster } from '../../cli/fake-cluster.ts'
 import { leafRequest } from '../../pki/samples.ts'
 
@@ -274,6 +275,24 @@ async function pauseOperation(name: string, args: OperationRecord['args']): Prom
   Object.assign(fake.hosts.get('node3') ?? {}, { answers: false })
   return operation
 }
+
+test('takes the locks once, but holds none while a question is open', async () => {
+  const lockEvents = (): string[] => stdout.match(/lock-(taken|released)/g) ?? []
+  const { createAsk } = asking
+  let atQuestion: string[] = []
+  vi.spyOn(asking, 'createAsk').mockImplementationOnce((given) => {
+    const answer = (): Promise<boolean> =>
+      given.aside(async () => {
+        atQuestion = lockEvents()
+        return true
+      })
+    return { ...createAsk(given), confirm: answer, typed: answer }
+  })
+  expect((await remove('node3', { yes: false })).code).toBe(0)
+  expect(atQuestion).toEqual(['lock-taken', 'lock-released'])
+  expect((await remove('node2', { allowDowntime: true })).code).toBe(0)
+  expect(lockEvents()).toEqual(['lock-taken', 'lock-released'])
+})
 
 const recordOnHost = '/var/lib/etcd-deploy/etcd/operation.json'
 
