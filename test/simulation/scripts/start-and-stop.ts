@@ -27,8 +27,7 @@ export const startingAndStopping: Models = {
     handOver(call, call.args.shift())
     stopUnit(call, call.machine, takeAccess(call).service)
   },
-  'systemctl disable --now "$1.service" 2>&1; systemctl reset-failed "$1.service" 2>/dev/null || :': (call) =>
-    disable(call, call.args[0] ?? ''),
+  'features/cluster/down/disable-member.sh': (call) => disable(call, call.args[0] ?? ''),
 }
 
 /** A call with the arguments of member-functions.sh. */

@@ -6,25 +6,30 @@ import type { Cluster } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasMemberData } from '#observe/data/member-data.ts'
 import { otherOwnerOf, formerConfigOf } from '#observe/foreign/ownership.ts'
-import type { ReachedHost } from '#observe/state.ts'
+import { isLeader } from '#observe/members.ts'
+import { portInHex } from '#observe/network/peer-connections.ts'
+import { reachedHosts, type ReachedHost } from '#observe/state.ts'
 import { ownWrappers } from '#observe/wrappers.ts'
 import { changeEach, memberFolders, stopped, without } from '#steps/host-change.ts'
 import { loginRemoval } from '#steps/login/root-login.ts'
+import { runs } from '#steps/stop.ts'
 
 /** Stops and disables all members at once, because the cluster is being removed. */
 export const disableMember: HostsStep = {
   name: 'stop',
   reservedFor: 'down',
   next: ({ cluster }, observed) =>
-    changeEach(observed, (on) => {
+    changeEach(observed, (on, host) => {
       if (!on.files.has(layoutOf(cluster).unit) && on.process === undefined) return undefined
       if (on.process === undefined && !on.unit.enabled && on.unit.active !== 'activating') return undefined
+      const peerPort = cluster.nodes.find(({ name }) => name === host)?.peer.port
+      const leadsOthers = isLeader(on) && reachedHosts(observed).some(([name, other]) => name !== host && runs(other))
       return {
         what: 'stop and disable the member',
         why: 'the cluster is being removed',
         script: {
-          text: 'systemctl disable --now "$1.service" 2>&1; systemctl reset-failed "$1.service" 2>/dev/null || :',
-          args: [cluster.service.name],
+          text: disable,
+          args: [cluster.service.name, leadsOthers && peerPort !== undefined ? portInHex(peerPort) : ''],
         },
         timeoutMs: 120_000,
         after: (now) => ({ ...stopped(now), unit: { ...now.unit, active: 'inactive', enabled: false } }),
@@ -122,6 +127,8 @@ function ours(cluster: Cluster, on: ReachedHost, withBinaries: boolean): string[
     ...pushed,
   ].filter((path) => on.files.has(path))
 }
+
+const disable = shellFile(import.meta.url, './disable-member.sh')
 
 const renameData = shellFile(import.meta.url, '../../../steps/rename-data.sh')
 
