@@ -1,9 +1,19 @@
-# Arguments: the service; if this member leads others that stop now too, its peer port in hex.
+# Arguments: the service. If other members stop now too, also the peer port in hex, and the arguments of use-member.sh.
 
+service=$1 peer_port=${2:-}
+leads() (
+  shift 2
+  . ../../../observe/use-member.sh
+  point_to_member
+  status=$(etcdctl_soon endpoint status -w fields 2>/dev/null) || exit 1
+  id_of() { printf '%s\n' "$status" | sed -n "s/^\"$1\" : //p"; }
+  [ "$(id_of MemberID)" = "$(id_of Leader)" ]
+)
+has_peers() { grep -qsE ":$peer_port [0-9A-F]+:[0-9A-F]{4} 01 " /proc/net/tcp /proc/net/tcp6; }
 # A stopping leader hands over to a connected follower, and waits 7 s if that one stops meanwhile.
-tries=20
-while [ "${2:-}" ] && [ "$tries" -gt 0 ] && grep -qsE ":$2 [0-9A-F]+:[0-9A-F]{4} 01 " /proc/net/tcp /proc/net/tcp6; do
-  tries=$((tries - 1)); sleep 0.1
-done
-systemctl disable --now "$1.service" 2>&1
-systemctl reset-failed "$1.service" 2>/dev/null || :
+if [ "$peer_port" ] && leads "$@"; then
+  tries=30
+  while [ "$tries" -gt 0 ] && has_peers; do tries=$((tries - 1)); sleep 0.1; done
+fi
+systemctl disable --now "$service.service" 2>&1
+systemctl reset-failed "$service.service" 2>/dev/null || :

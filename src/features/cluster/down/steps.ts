@@ -5,8 +5,8 @@ import type { HostsStep } from '#desired/state.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasMemberData } from '#observe/data/member-data.ts'
+import { memberAccess } from '#observe/etcdctl-shell.ts'
 import { otherOwnerOf, formerConfigOf } from '#observe/foreign/ownership.ts'
-import { isLeader } from '#observe/members.ts'
 import { portInHex } from '#observe/network/peer-connections.ts'
 import { reachedHosts, type ReachedHost } from '#observe/state.ts'
 import { ownWrappers } from '#observe/wrappers.ts'
@@ -22,14 +22,15 @@ export const disableMember: HostsStep = {
     changeEach(observed, (on, host) => {
       if (!on.files.has(layoutOf(cluster).unit) && on.process === undefined) return undefined
       if (on.process === undefined && !on.unit.enabled && on.unit.active !== 'activating') return undefined
-      const peerPort = cluster.nodes.find(({ name }) => name === host)?.peer.port
-      const leadsOthers = isLeader(on) && reachedHosts(observed).some(([name, other]) => name !== host && runs(other))
+      const node = cluster.nodes.find(({ name }) => name === host)
+      const othersRun = reachedHosts(observed).some(([name, other]) => name !== host && runs(other))
+      const ofLeader = node && othersRun && runs(on) ? [portInHex(node.peer.port), ...memberAccess(cluster, node)] : []
       return {
         what: 'stop and disable the member',
         why: 'the cluster is being removed',
         script: {
           text: disable,
-          args: [cluster.service.name, leadsOthers && peerPort !== undefined ? portInHex(peerPort) : ''],
+          args: [cluster.service.name, ...ofLeader],
         },
         timeoutMs: 120_000,
         after: (now) => ({ ...stopped(now), unit: { ...now.unit, active: 'inactive', enabled: false } }),
