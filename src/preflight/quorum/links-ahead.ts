@@ -4,7 +4,7 @@ import type { Problem } from '#engine/problem.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '#observe/data/member-data.ts'
-import { isHealthy } from '#observe/members.ts'
+import { isHealthy, isLeaderless } from '#observe/members.ts'
 import { failedLinks } from '#observe/network/failed-links.ts'
 import { reachedHosts, withHost, type ObservedState } from '#observe/state.ts'
 import { guardLinks, type Stop } from './restart.ts'
@@ -33,10 +33,14 @@ function withMembersBack(cluster: Cluster, observed: ObservedState): ObservedSta
     .filter(([name, on]) => !isHealthy(on) && on.apart === undefined && hasWholeMember(clusterOn(cluster, name), on))
     .reduce(
       (state, [name, on]) =>
-        withHost(on.process === undefined ? state : withoutTestsOf(name, state), name, ({ etcd = unread }) => ({
-          // The connections that it lacks now may come with its quorum.
-          etcd: { ...etcd, healthy: true, trouble: '', peerConnections: [] },
-        })),
+        withHost(
+          on.process === undefined || isLeaderless(on) ? state : withoutTestsOf(name, state),
+          name,
+          ({ etcd = unread }) => ({
+            // The connections that it lacks now may come with its quorum.
+            etcd: { ...etcd, healthy: true, trouble: '', peerConnections: [] },
+          }),
+        ),
       observed,
     )
 }
