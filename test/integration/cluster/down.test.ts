@@ -67,7 +67,7 @@ describe('three members', () => {
     expect(stdout + stderr).toMatch(/node1.*: the data is kept in \/var\/lib\/etcd\/member\.\d{4}-/)
     // The leader would wait 7 s for a successor that stops too.
     const journals = await Promise.all(hosts.map((host) => hostOutput(host, 'journalctl -u etcd -n 100')))
-    expect(journals.join('')).not.toContain('leadership transfer failed')
+    expect(journals.join('')).not.toContain('leader transfer took too long')
     for (const host of hosts)
       expect(await left(host), host).toMatch(
         /^member\.\d{4}-\d\d-\d\dT\d{6}Z\nLoadState=not-found\nActiveState=inactive\n$/,
