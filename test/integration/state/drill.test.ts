@@ -54,7 +54,7 @@ test(
 
     const show = await hideHosts(['node1'])
     await expectDone(restoreOn('node2'))
-  await show()
+    await show()
     await collect('node2')
     await writeAndBackUp('late')
 

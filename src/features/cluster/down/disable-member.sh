@@ -10,7 +10,7 @@ leads() (
   [ "$(id_of MemberID)" = "$(id_of Leader)" ]
 )
 has_peers() { grep -qsE ":$peer_port [0-9A-F]+:[0-9A-F]{4} 01 " /proc/net/tcp /proc/net/tcp6; }
-# A stopping leader hands over to a connected follower, and waits 7 s if that one stops meanwhile.
+# A stopping leader hands over to a connected follower. If that one stops meanwhile, it logs "leader transfer took too long" after 7 s.
 if [ "$peer_port" ] && leads "$@"; then
   tries=30
   while [ "$tries" -gt 0 ] && has_peers; do tries=$((tries - 1)); sleep 0.1; done
