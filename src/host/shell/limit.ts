@@ -27,7 +27,8 @@ export function limit(
     before.hasBegun()
       ? deadlinePassed(attempt, options.timeoutMs, stderr())
       : before.timeout(attempt, options.timeoutMs)
-  const start = (): NodeJS.Timeout => setTimeout(() => stop.abort(expired()), options.timeoutMs)
+  const start = (): NodeJS.Timeout =>
+    setTimeout(() => stop.abort(expired()), Math.min(options.timeoutMs, longestTimerMs))
   let timer = start()
   const abort = (): void => stop.abort(interrupted(attempt, options.signal.reason))
   if (options.signal.aborted) abort()
@@ -53,3 +54,6 @@ export function limit(
     },
   }
 }
+
+/** A longer timer would expire at once. The limits of many changes in one command add up to more. */
+const longestTimerMs = 2 ** 31 - 1
