@@ -20,9 +20,11 @@ const schema = z.array(z.object({ user: z.string(), hash: z.string(), by: z.stri
 /** The salted hashes of all passwords that were set, oldest first. It outlives a restore and the deletion of a user. */
 const history = storedFile('password-history.json', schema)
 
-/** The oldest first. */
-export function passwordsOf(store: PkiFolder | undefined, user: string): (Replacement & { hash: string })[] {
-  return (history.read(store) ?? []).filter((each) => each.user === user)
+type Entry = Replacement & { hash: string }
+
+/** The passwords of each user, the oldest first. */
+export function passwordsByUser(store: PkiFolder | undefined): Map<string, Entry[]> {
+  return Map.groupBy(history.read(store) ?? [], ({ user }) => user)
 }
 
 /** Returns undefined for the newest password of the user, and for one that it has never had. */
@@ -31,13 +33,17 @@ export async function replacementOf(
   user: string,
   password: Secret,
 ): Promise<Replacement | undefined> {
-  const own = passwordsOf(store, user)
+  return replacementIn(passwordsByUser(store).get(user) ?? [], password)
+}
+
+/** Works like `replacementOf`, with the passwords of one user. */
+export async function replacementIn(own: readonly Entry[], password: Secret): Promise<Replacement | undefined> {
   if (own.length < 2) return undefined
   const salts = new Set(own.map(({ hash }) => saltOf(hash)))
   const hashes = await Promise.all([...salts].map((salt) => hashOf(password, salt)))
   const index = own.findLastIndex(({ hash }) => hashes.includes(hash))
   const next = index === -1 ? undefined : own[index + 1]
-  return next && { user, by: next.by, at: next.at }
+  return next && { user: next.user, by: next.by, at: next.at }
 }
 
 /**
@@ -45,14 +51,31 @@ export async function replacementOf(
  * hash of the present one, which an older release has not added.
  */
 export async function addToHistory(store: PkiFolder, user: string, password: Secret, before = ''): Promise<string> {
+  return (await addAllToHistory(store, new Map([[user, password]]), new Map([[user, before]]))).get(user) ?? ''
+}
+
+/** Works like `addToHistory` for many users, and writes the file once. */
+export async function addAllToHistory(
+  store: PkiFolder,
+  passwords: ReadonlyMap<string, Secret>,
+  present: ReadonlyMap<string, string>,
+): Promise<Map<string, string>> {
+  const hashes = new Map<string, string>()
+  if (passwords.size === 0) return hashes
   const all = history.read(store) ?? []
-  if (before !== '' && !all.some(({ hash }) => hash === before)) all.push({ user, hash: before, by: '', at: '' })
-  const last = all.findLast((each) => each.user === user)?.hash
-  // All passwords of a user share one salt, so that a long history costs no more time.
-  const hash = await hashOf(password, last && saltOf(last))
-  if (hash !== last) all.push({ user, hash, by: `${administrator()}@${hostname()}`, at: new Date().toISOString() })
+  const known = new Set(all.map(({ hash }) => hash))
+  for (const [user, hash] of present)
+    if (passwords.has(user) && hash !== '' && !known.has(hash)) all.push({ user, hash, by: '', at: '' })
+  const newest = new Map(all.map(({ user, hash }) => [user, hash]))
+  for (const [user, password] of passwords) {
+    const last = newest.get(user)
+    // All passwords of a user share one salt, so that a long history costs no more time.
+    const hash = await hashOf(password, last && saltOf(last))
+    if (hash !== last) all.push({ user, hash, by: `${administrator()}@${hostname()}`, at: new Date().toISOString() })
+    hashes.set(user, hash)
+  }
   await history.write(store, all)
-  return hash
+  return hashes
 }
 
 export const passwordHistoryPath = 'pki/auth/password-history.json'

@@ -1,4 +1,4 @@
-import { passwordsOf } from '#login/password-history.ts'
+import { passwordsByUser } from '#login/password-history.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { appliedAuth } from '#session/applied.ts'
 import { storedState } from '../stored.ts'
@@ -24,12 +24,14 @@ export function currentPasswords(
   const wasNeverOn = wasOn === false && !data.isOn && state?.lastChange === undefined
   const [first] = [...(store?.records.closed ?? []), store?.records.formed]
   const isFirstCluster = first !== undefined && BigInt(`0x${first.clusterId}`).toString() === state?.clusterId
+  const histories = passwordsByUser(store)
+  const recorded = new Map(state?.passwords?.map((each) => [each.user, each]))
   const isCurrent = (user: string, hash: string): boolean => {
     const { kind = 'removed' } = passwords.get(user) ?? {}
     if (kind === 'removed') return false
     if (ended !== undefined) return ended.users.get(user)?.hash === hash
-    const history = passwordsOf(store, user)
-    const set = state?.passwords?.find((each) => each.user === user)
+    const history = histories.get(user) ?? []
+    const set = recorded.get(user)
     // Without authentication, a password that was changed by hand has never protected anything.
     if (wasNeverOn && history.length < 2) return true
     // `pki/` knows nothing of a password that is set with etcdctl.

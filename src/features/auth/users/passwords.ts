@@ -4,7 +4,7 @@ import { root } from '#inventory/auth-names.ts'
 import { secretText } from '#inventory/explain/entry.ts'
 import type { Auth, AuthUser, RevealSecret, SecretSource } from '#inventory/model.ts'
 import { replacedError } from '#login/old-password.ts'
-import { addToHistory, isHashOf, replacementOf } from '#login/password-history.ts'
+import { addAllToHistory, addToHistory, isHashOf, passwordsByUser, replacementIn } from '#login/password-history.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { storedState } from '../stored.ts'
 
@@ -42,6 +42,7 @@ export async function comparePasswords(
   { reveal, allowsOld }: PasswordReader,
 ): Promise<Passwords> {
   const hashes = recordedHashes(store, clusterId)
+  let history: ReturnType<typeof passwordsByUser> | undefined
   const compare = async (user: string, source: AuthUser['password']): Promise<Password> => {
     const hash = hashes.get(user)
     if (source === 'keep') return { kind: 'keep' }
@@ -54,7 +55,8 @@ export async function comparePasswords(
     const error = invalidPassword(user, source, secret.reveal())
     if (error !== undefined) return { kind: 'invalid', error }
     if (hash && (await isHashOf(secret, hash))) return { kind: 'same', secret }
-    const replacement = await replacementOf(store, user, secret)
+    history ??= passwordsByUser(store)
+    const replacement = await replacementIn(history.get(user) ?? [], secret)
     const refusal = replacement && replacedError(replacement, source)
     if (refusal !== undefined && !(await allowsOld(user, refusal))) return { kind: 'replaced', error: refusal }
     return { kind: hash ? 'changed' : 'unrecorded', secret }
@@ -79,20 +81,25 @@ export async function recordingPasswords<T>(
 ): Promise<T> {
   if (store === undefined || after.size === 0) return change()
   const [during, final] = [recordedHashes(store, clusterId), recordedHashes(store, clusterId)]
+  const secrets = new Map<string, Secret>()
   for (const [user, password] of after) {
     final.delete(user)
     // No user can have the empty password, so it marks all earlier ones as replaced.
-    if (password === 'removed') await notePassword(store, user, new Secret(''))
-    if (typeof password === 'string') continue
+    if (password !== 'none') secrets.set(user, password === 'removed' ? new Secret('') : password)
+  }
+  const present = new Map(storedState.read(store)?.passwords?.map(({ user, hash }) => [user, hash]))
+  for (const [user, hash] of await addAllToHistory(store, secrets, present)) {
+    if (after.get(user) === 'removed') continue
     during.set(user, '')
-    final.set(user, await notePassword(store, user, password))
+    final.set(user, hash)
   }
   const record = (hashes: ReadonlyMap<string, string>): Promise<void> => {
     const state = storedState.read(store)
-    const before = state?.clusterId === clusterId ? state.passwords : undefined
-    const passwords = [...hashes].map(
-      ([user, hash]) => before?.find((each) => each.user === user && each.hash === hash) ?? { user, hash },
-    )
+    const before = new Map(state?.clusterId === clusterId ? state.passwords?.map((each) => [each.user, each]) : [])
+    const passwords = [...hashes].map(([user, hash]) => {
+      const kept = before.get(user)
+      return kept?.hash === hash ? kept : { user, hash }
+    })
     return storedState.write(store, { ...state, clusterId, passwords })
   }
   await record(during)

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 
 import { usageError } from '#base/errors.ts'
 import { Secret } from '#base/secret.ts'
@@ -139,3 +139,20 @@ test.each([
     expect(isNewCluster(store, nothing)).toBe(may)
   },
 )
+
+test('the stored hashes are read no more often for many users than for one', async () => {
+  const readsFor = async (count: number): Promise<number> => {
+    const names = Array.from({ length: count }, (_, index) => `u${index}`)
+    const secret = new Secret(`one of ${count}`)
+    const auth = authOf({
+      users: Object.fromEntries(names.map((name) => [name, { roles: [], password: { env: 'X' } }])),
+    })
+    const folder = vi.fn<() => string>(() => store.folder)
+    const counting = Object.defineProperty({}, 'folder', { get: folder }) as PkiStore
+    await comparePasswords(auth, counting, '1', { reveal: async () => secret, allowsOld: () => false })
+    await recordingPasswords(counting, '1', new Map(names.map((name) => [name, secret])), async () => {})
+    expect([...recordedHashes(store, '1').keys()]).toEqual(names)
+    return folder.mock.calls.length
+  }
+  expect(await readsFor(1)).toBe(await readsFor(3))
+})
