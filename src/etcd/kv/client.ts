@@ -6,7 +6,7 @@ import type { RangeAnswer, RangeOptions, TxnAnswer } from './messages.ts'
 import { allKeys, type KeyEvent, type KeyRange, type KeyValue, type Transaction } from './model.ts'
 import type { Field, Message } from './protobuf.ts'
 
-/** Calls etcd's API for keys and leases. etcd applies overlapping calls in any order. Failures are `KvError`s. */
+/** Calls etcd's API for keys, leases and users. etcd applies overlapping calls in any order. Failures are `KvError`s. */
 export class KvClient {
   readonly #grpc: Grpc
   readonly #passwords: readonly Secret<Uint8Array>[]
@@ -117,6 +117,28 @@ export class KvClient {
 
   async leases(): Promise<bigint[]> {
     return (await this.#lease('LeaseLeases', 'list the leases', [])).each(2, (lease) => lease.bigint(1))
+  }
+
+  async users(): Promise<string[]> {
+    return (await this.#auth('UserList', 'list the users')).texts(2)
+  }
+
+  async roles(): Promise<string[]> {
+    return (await this.#auth('RoleList', 'list the roles')).texts(2)
+  }
+
+  async rolesOf(user: string): Promise<string[]> {
+    return (await this.#auth('UserGet', `read the user ${user}`, [[1, Buffer.from(user)]])).texts(2)
+  }
+
+  /** `type`: 0 to read, 1 to write, 2 for both. */
+  async permissionsOf(role: string): Promise<{ type: number; key: Buffer; end: Buffer }[]> {
+    const answer = await this.#auth('RoleGet', `read the role ${role}`, [[1, Buffer.from(role)]])
+    return answer.each(2, (each) => ({ type: each.number(1), key: each.bytes(2), end: each.bytes(3) }))
+  }
+
+  #auth(method: string, what: string, request: readonly Field[] = []): Promise<Message> {
+    return this.#call({ method: `Auth/${method}`, what, request })
   }
 
   #lease(method: string, what: string, request: readonly Field[]): Promise<Message> {

@@ -26,8 +26,13 @@ type Context = Pick<Session, 'cluster' | 'connections' | 'signal'>
  * password that a host lacks. Close the client.
  */
 export async function openKv(context: Context, name: NodeName): Promise<KvClient> {
-  const line = await lineToMember(context, name)
-  return new KvClient(new Grpc(name, await line.connect('h2', 30_000), context.signal), line.passwords)
+  return openKvOn(hostOf(context.connections, name), accessOf(context, name), context.signal)
+}
+
+/** Works like `openKv`, also without an inventory. `args`: the arguments of use-member.sh. */
+export async function openKvOn(host: Host, args: readonly string[], signal: AbortSignal): Promise<KvClient> {
+  const line = await lineOn(host, args, signal)
+  return new KvClient(new Grpc(host.name, await line.connect('h2', 30_000), signal), line.passwords)
 }
 
 /** Opens connections to the client port of a member, with the certificate of its host. */
@@ -37,10 +42,19 @@ export interface MemberLine {
 }
 
 export async function lineToMember(context: Context, name: NodeName): Promise<MemberLine> {
-  const host = hostOf(context.connections, name)
-  const access = await readAccess(context, host)
+  return lineOn(hostOf(context.connections, name), accessOf(context, name), context.signal)
+}
+
+function accessOf({ cluster }: Context, name: NodeName): string[] {
+  const node = cluster.nodes.find((each) => each.name === name)
+  if (node === undefined) throw new TypeError(`${name} is no node`)
+  return memberAccess(clusterOn(cluster, node), node)
+}
+
+async function lineOn(host: Host, args: readonly string[], interrupted: AbortSignal): Promise<MemberLine> {
+  const access = await readAccess(host, args, interrupted)
   const open: MemberLine['connect'] = async (protocol, timeoutMs) => {
-    const signal = AbortSignal.any([context.signal, AbortSignal.timeout(timeoutMs)])
+    const signal = AbortSignal.any([interrupted, AbortSignal.timeout(timeoutMs)])
     let socket: Duplex | undefined
     try {
       socket = await dial(host, access.url, signal)
@@ -48,9 +62,9 @@ export async function lineToMember(context: Context, name: NodeName): Promise<Me
       return access.url.startsWith('https:') ? await secure(socket, protocol, access, signal) : socket
     } catch (error) {
       socket?.destroy()
-      context.signal.throwIfAborted()
+      interrupted.throwIfAborted()
       const answered = signal.aborted ? `no answer within ${timeoutMs / 1000} s` : reasonIn(error as Error)
-      throw new KvError({ host: name, tried: `connect to ${access.url}`, reason: 'unavailable', answered })
+      throw new KvError({ host: host.name, tried: `connect to ${access.url}`, reason: 'unavailable', answered })
     }
   }
   return { connect: open, passwords: access.passwords }
@@ -64,10 +78,8 @@ interface Access {
   passwords: Secret<Uint8Array>[]
 }
 
-async function readAccess({ cluster, signal }: Context, host: Host): Promise<Access> {
-  const node = cluster.nodes.find(({ name }) => name === host.name)
-  if (node === undefined) throw new TypeError(`${host.name} is no node`)
-  const script = { text: readAccessScript, args: memberAccess(clusterOn(cluster, node), node) }
+async function readAccess(host: Host, args: readonly string[], signal: AbortSignal): Promise<Access> {
+  const script = { text: readAccessScript, args }
   const chunks: Buffer[] = []
   // These secrets bypass the output of sudo, which sudo may record.
   const stdoutTo = (chunk: Uint8Array): void => void chunks.push(Buffer.from(chunk))

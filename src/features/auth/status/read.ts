@@ -51,7 +51,7 @@ export async function replacedPasswords(
   return unusable.filter(({ error }) => error.code === 'password-replaced')
 }
 
-/** A reading takes a process and a raft entry per user and role, which is too much for each refresh of `--watch`. */
+/** A reading takes a raft entry per user and role, which is too much for each refresh of `--watch`. */
 const readings = new Map<string, { reading: AuthReading; untilMs: number }>()
 const keptMs = 30_000
 

@@ -2,6 +2,7 @@ import { combineErrors, DeployError } from '#base/errors.ts'
 import type { Secret } from '#base/secret.ts'
 import { suggest } from '#base/suggest.ts'
 import { needsPassword } from '#deployed/login/layout.ts'
+import { hostOf } from '#engine/observe.ts'
 import type { HostReading, Probe } from '#engine/playbook.ts'
 import { root } from '#inventory/auth-names.ts'
 import type { Auth, Node } from '#inventory/model.ts'
@@ -22,7 +23,7 @@ import { changesOf } from './changes.ts'
 import { warnOfNewPasswords } from './clients.ts'
 import { differencesOf, turnOn, type Difference } from './differences.ts'
 import { recordingPasswords, type Passwords } from './passwords.ts'
-import { parseAuth, readScript, type FoundAuth } from './read.ts'
+import { completeAuth, parseAuth, readScript, type FoundAuth } from './read.ts'
 
 export interface Wishes {
   auth: Auth
@@ -78,7 +79,7 @@ export function applyDifferences(
   const probes = (host: string): Probe[] =>
     host === node.name ? [{ name: 'auth', script: readScript(memberAccess(cluster, node)) }] : []
   const work = async (locked: Session, readingsBefore: ReadonlyMap<string, HostReading>): Promise<Difference[]> => {
-    const before = foundIn(node, readingsBefore)
+    const before = await foundIn(locked, node, readingsBefore)
     const differences = decide(before)
     const store = await session.state.openPki()
     // Record this first, so that no interruption leaves a record that lets a restore open the cluster.
@@ -94,7 +95,7 @@ export function applyDifferences(
     const found = await recordingPasswords(store, before.clusterId, passwordsAfter(differences), async () => {
       const { readings, failures } = await applyWaveAndRead(locked, changes, probes)
       if (failures.length > 0) throw combineErrors(failures, 'the users and roles could not be changed')
-      return foundIn(node, readings)
+      return foundIn(locked, node, readings)
     })
     await noteAuthState(store, found)
     const { isOn, clusterId, revision } = found
@@ -106,10 +107,16 @@ export function applyDifferences(
   return withLocks(session, work, probes)
 }
 
-function foundIn({ name }: Node, readings: ReadonlyMap<string, HostReading>): FoundAuth {
+function foundIn(
+  { cluster, connections, signal }: Session,
+  node: Node,
+  readings: ReadonlyMap<string, HostReading>,
+): Promise<FoundAuth> {
+  const { name } = node
   const reading = readings.get(name)
   if (reading?.kind === 'unreachable') throw reading.error
-  return parseAuth(name, reading?.outputs['auth']?.stdout ?? '')
+  const parsed = parseAuth(name, reading?.outputs['auth']?.stdout ?? '')
+  return completeAuth(parsed, hostOf(connections, name), memberAccess(cluster, node), signal)
 }
 
 function passwordsAfter(differences: readonly Difference[]): Map<string, Secret | 'none' | 'removed'> {

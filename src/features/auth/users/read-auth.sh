@@ -28,6 +28,8 @@ ask_each() {
     answer "$kind-list" 1 '' "$output"
     return
   fi
+  # Each name costs a process here. The controller reads a longer list over one connection, which costs one more command.
+  if [ "$(printf '%s\n' "$names" | wc -l)" -gt 16 ]; then answer "$kind-list" 0 '' many; return; fi
   while IFS= read -r each; do
     [ "$each" ] || continue
     count=$((count + 1))

@@ -55,7 +55,27 @@ export function readAuthOn({ cluster, connections, signal }: ObserveContext, nod
 /** `access`: the arguments of use-member.sh. */
 export async function readAuth(host: Host, access: readonly string[], signal: AbortSignal): Promise<FoundAuth> {
   const { stdout, stderr } = await runScript(host, readScript(access), { what: tried, signal, timeoutMs: 120_000 })
-  return parseAuth(host.name, stdout, stderr)
+  return completeAuth(parseAuth(host.name, stdout, stderr), host, access, signal)
+}
+
+/** What the script has read. `many`: it has left out the users or the roles, because of their number. */
+type ParsedAuth = FoundAuth & { many: ('user' | 'role')[] }
+
+/** Reads what the script has left out. */
+export async function completeAuth(
+  { many, ...found }: ParsedAuth,
+  host: Host,
+  access: readonly string[],
+  signal: AbortSignal,
+): Promise<FoundAuth> {
+  if (many.length === 0) return found
+  const { readMany } = await import('./read-many.ts')
+  try {
+    return { ...found, ...(await readMany(host, access, many, signal)) }
+  } catch (error) {
+    if (signal.aborted || !(error instanceof DeployError)) throw error
+    throw notRead(host.name, error.answered ?? error.message)
+  }
 }
 
 export function readScript(access: readonly string[]): Script {
@@ -63,25 +83,20 @@ export function readScript(access: readonly string[]): Script {
 }
 
 /** Throws unless every answer is complete: a user that seems to be missing would be created again. */
-export function parseAuth(host: string, stdout: string, stderr = ''): FoundAuth {
+export function parseAuth(host: string, stdout: string, stderr = ''): ParsedAuth {
   const answers = answersIn(stdout)
   const failure = (output: string | undefined): DeployError =>
-    new DeployError({
-      code: 'auth-not-read',
-      message: 'the users and roles of etcd could not be read',
-      host,
-      tried,
-      answered: lastLine(output) ?? lastLine(stderr) ?? 'no answer',
-      next: `check the member with ${suggest`status`}, then run the same command again`,
-    })
+    notRead(host, lastLine(output) ?? lastLine(stderr) ?? 'no answer')
   const jsonOf = <T>(answer: Answer | undefined, schema: z.ZodType<T>): T => {
     const parsed = schema.safeParse(answer?.isOk === true ? jsonIn(answer.output) : undefined)
     if (parsed.success) return parsed.data
     throw failure(answer?.output)
   }
-  const each = <T>(kind: string, schema: z.ZodType<T>): [string, T][] => {
+  const many = (['user', 'role'] as const).filter((kind) => answers.get(`${kind}-list`)?.output === 'many')
+  const each = <T>(kind: 'user' | 'role', schema: z.ZodType<T>): [string, T][] => {
     const list = answers.get(`${kind}-list`)
     if (list?.isOk !== true) throw failure(list?.output)
+    if (many.includes(kind)) return []
     return Array.from({ length: Math.min(Number(list.output), answers.size) }, (_, index) => {
       const answer = answers.get(`${kind}-${index + 1}`)
       return [answer?.subject ?? '', jsonOf(answer, schema)]
@@ -95,7 +110,18 @@ export function parseAuth(host: string, stdout: string, stderr = ''): FoundAuth 
   const { enabled: isOn, authRevision: revision } = isRefused ? { enabled: true } : jsonOf(state, stateAnswer)
   // The ID exceeds the precision of JSON.parse.
   const clusterId = [...answers.values()].map(({ output }) => /"cluster_id":"?(\d+)/.exec(output)?.[1]).find(Boolean)
-  return { isOn, ...(revision && { revision }), clusterId: clusterId ?? '', users, roles }
+  return { isOn, ...(revision && { revision }), clusterId: clusterId ?? '', users, roles, many }
+}
+
+function notRead(host: string, answered: string): DeployError {
+  return new DeployError({
+    code: 'auth-not-read',
+    message: 'the users and roles of etcd could not be read',
+    host,
+    tried,
+    answered,
+    next: `check the member with ${suggest`status`}, then run the same command again`,
+  })
 }
 
 const tried = 'read the users and roles'
