@@ -3,7 +3,15 @@ import { failedWith, KvError, reasonOf } from './errors.ts'
 import type { Call, Grpc } from './grpc.ts'
 import { rangeAnswer, rangeRequest, txnAnswer, txnRequest, watchAnswer, watchRequest } from './messages.ts'
 import type { RangeAnswer, RangeOptions, TxnAnswer } from './messages.ts'
-import { allKeys, type KeyEvent, type KeyRange, type KeyValue, type Transaction } from './model.ts'
+import {
+  allKeys,
+  isInRange,
+  prefixRange,
+  type KeyEvent,
+  type KeyRange,
+  type KeyValue,
+  type Transaction,
+} from './model.ts'
 import type { Field, Message } from './protobuf.ts'
 
 /** Calls etcd's API for keys, leases and users. etcd applies overlapping calls in any order. Failures are `KvError`s. */
@@ -41,23 +49,36 @@ export class KvClient {
     return this.range({ key: allKeys.key }, { countOnly: true })
   }
 
-  /** Reads a range at one revision, in key order. Pages are small, because the member holds each one in memory. */
+  /**
+   * Reads a range at one revision, in key order. Pages are small, because the member holds each one in memory. For each
+   * page, etcd counts all keys up to the end of the request, so a large range is read in parts that end earlier.
+   */
   async *pages(range: KeyRange, options: Pick<RangeOptions, 'revision' | 'keysOnly'> = {}): AsyncGenerator<KeyValue[]> {
     let [key, limit, revision] = [range.key, 16, options.revision]
+    /** The ends of the parts that contain `key`, the nearest last. */
+    const ends: Buffer[] = []
     for (;;) {
-      const page = await this.range({ ...range, key }, { ...options, revision, limit }).catch((error: unknown) => {
+      const end = ends.at(-1)
+      const part = { ...range, key, ...(end && { end }) }
+      const page = await this.range(part, { ...options, revision, limit }).catch((error: unknown) => {
         if (!failedWith(error, 'answer-too-large') || limit === 1) throw error
       })
       if (page === undefined) {
         limit = Math.ceil(limit / 8)
         continue
       }
-      const last = page.kvs.at(-1)
-      if (last === undefined) return
-      yield page.kvs
-      if (!page.more) return
       revision ??= page.revision
+      const last = page.kvs.at(-1)
+      if (last !== undefined) yield page.kvs
+      if (last === undefined || !page.more) {
+        if (end === undefined) return
+        key = end
+        ends.pop()
+        continue
+      }
       key = Buffer.concat([last.key, Buffer.of(0)])
+      const nearer = page.count > mostInPart ? nearerEnd(part, last.key) : undefined
+      if (nearer !== undefined) ends.push(nearer)
       const sizeBytes = page.kvs.reduce((sum, each) => sum + each.key.length + each.value.length, 0)
       limit = Math.min(mostInPage, 8 * limit, Math.ceil((limit * pageBytes) / sizeBytes))
     }
@@ -178,3 +199,13 @@ export class KvClient {
 
 const pageBytes = 4 * 2 ** 20
 const mostInPage = 1000
+const mostInPart = 16 * mostInPage
+
+/** The end of the shortest prefix of the key that ends within the range. */
+function nearerEnd(range: KeyRange, key: Buffer): Buffer | undefined {
+  for (let length = 1; length <= key.length; length++) {
+    const { end } = prefixRange(key.subarray(0, length))
+    if (end !== undefined && end.compare(key) > 0 && isInRange(range, end)) return end
+  }
+  return undefined
+}
