@@ -63,8 +63,10 @@ export function keysDiff(text: string, options: DiffOptions): Promise<ExitCode> 
         withMember(session, async (member) => {
           const search = { ...selection, session, member, newSpool }
           const past = await findTarget(search, target)
-          const diff = await task(session.emit, { id: 'compare', what: 'compare with the present keys' }, async () =>
-            diffOf(past, await readPresent(member.kv, search), shown),
+          const diff = await task(
+            session.emit,
+            { id: 'compare', what: 'compare with the present keys' },
+            async (_, onKey) => diffOf(past, await readPresent(member.kv, { ...search, onKey }), shown),
           )
           const advice = Object.values(diff.counts).some(Boolean) ? undefined : await prefixAdvice(search)
           if (advice) session.emit({ type: 'warning', message: 'no key has this prefix', next: [advice] })

@@ -59,8 +59,10 @@ export async function applyPlan(run: Run, plan: Plan, options: CommonOptions): P
       answered: listed(tooLarge).join('\n'),
       next: [`raise the setting max-request-bytes, then: ${suggest`up`}`, ...ways],
     })
-  const { again: deleted, later } = await task(session.emit, { id: 'verify', what: 'check that the keys stay' }, () =>
-    findLost(member.kv, run, plan, () => sleepIn(session)(settleMs)),
+  const { again: deleted, later } = await task(
+    session.emit,
+    { id: 'verify', what: 'check that the keys stay' },
+    (_, onKey) => findLost(member.kv, { ...run, onKey }, plan, () => sleepIn(session)(settleMs)),
   ).catch(withWays)
   await file.finish()
   if (deleted.length > 0)

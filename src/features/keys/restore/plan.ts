@@ -68,11 +68,9 @@ export async function newPlan(
     namespace,
     etcdPrefix: keyText(keyAt(root, '')),
   }
-  const compare = <T>(work: () => Promise<T>): Promise<T> =>
-    task(session.emit, { id: 'compare', what: 'compare with the present keys' }, work)
   const read = () =>
-    compare(async () => {
-      const present = await readPresent(member.kv, search)
+    task(session.emit, { id: 'compare', what: 'compare with the present keys' }, async (_, onKey) => {
+      const present = await readPresent(member.kv, { ...search, onKey })
       return {
         ...present,
         risk: await keysAtRisk(root, aim instanceof UndoFile ? undefined : aim.spool, present.spool),

@@ -1,7 +1,7 @@
 import pLimit from 'p-limit'
 
 import type { KvClient } from '#etcd/kv/client.ts'
-import { eachKey } from '#features/past/api.ts'
+import { eachKey, type Keys } from '#features/past/api.ts'
 import { markedObject } from '../kubernetes/stored.ts'
 import type { Selection } from '../selection.ts'
 import type { Plan } from './plan.ts'
@@ -18,7 +18,7 @@ export interface Lost {
 /** Waits, and compares the keys with the past again. While the number of lost keys grows, it waits a few more times. */
 export async function findLost(
   kv: KvClient,
-  selection: Selection,
+  selection: Selection & Keys,
   { file, standing }: Pick<Plan, 'file' | 'standing'>,
   wait: () => Promise<void>,
 ): Promise<Lost> {
@@ -38,7 +38,11 @@ export async function findLost(
 }
 
 /** `expected`: for each key, a revision at which it existed without a mark. */
-async function lostOf(kv: KvClient, selection: Selection, expected: ReadonlyMap<string, number>): Promise<string[]> {
+async function lostOf(
+  kv: KvClient,
+  selection: Selection & Keys,
+  expected: ReadonlyMap<string, number>,
+): Promise<string[]> {
   const [lost, changed]: [Set<string>, string[]] = [new Set(expected.keys()), []]
   const { revision } = await kv.head()
   await eachKey(kv, selection, { revision, keysOnly: true }, ({ key, createRevision, modRevision }) => {

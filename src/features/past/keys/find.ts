@@ -154,7 +154,7 @@ async function fromHistory(search: Search, revision: number): Promise<Past | und
   const spool = await task(
     session.emit,
     { id: 'history', what: `look for revision ${revision} in etcd's history` },
-    () => readRevision(member.kv, search, revision),
+    (_, onKey) => readRevision(member.kv, { ...search, onKey }, revision),
   )
   return spool && { spool, source: { kind: 'history', revision, name: null, knownAt: null } }
 }

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import pLimit from 'p-limit'
 
 import { DeployError } from '#base/errors.ts'
+import type { OnKey } from '#engine/task.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
 import { failedWith } from '#etcd/kv/errors.ts'
 import { isInSet, type KeyRange, type KeySet, type KeyValue } from '#etcd/kv/model.ts'
@@ -17,6 +18,7 @@ export interface Keys extends KeySet {
   traced?: KeyRange
   /** Finds smaller ranges that have all these keys at a revision, so that the member need not send the others. */
   narrow?: (kv: KvClient, revision: number) => Promise<KeyRange[]>
+  onKey?: OnKey | undefined
 }
 
 export interface KeysToSpool extends Keys {
@@ -32,7 +34,11 @@ export async function eachKey(
 ): Promise<void> {
   const limit = pLimit(4)
   const read = async (range: KeyRange): Promise<void> => {
-    for await (const page of kv.pages(range, options)) for (const each of page) if (isInSet(keys, each.key)) take(each)
+    for await (const page of kv.pages(range, options))
+      for (const each of page) {
+        keys.onKey?.()
+        if (isInSet(keys, each.key)) take(each)
+      }
   }
   const ranges = (await keys.narrow?.(kv, options.revision)) ?? [keys.range]
   // No read may outlast a failure, because the caller then closes its files.
