@@ -57,7 +57,10 @@ function wave(event: Extract<RunEvent, { type: 'wave' }>, nowMs: number): Line {
   }))
   const whats = [...new Set(event.changes.map(({ what }) => what))]
   // Omit a description that is the beginning of another, as when one host gets only some of the same files.
-  const title = whats.filter((what) => !whats.some((other) => other.startsWith(`${what}, `))).join(', ')
+  const beginnings = new Set(
+    whats.flatMap((what) => [...what.matchAll(/, /g)].map(({ index }) => what.slice(0, index))),
+  )
+  const title = whats.filter((what) => !beginnings.has(what)).join(', ')
   return { ...line('wave', `wave-${event.number}`, title, nowMs), rows }
 }
 

@@ -8,6 +8,7 @@ import type { Screen } from '#ui/terminal/row.ts'
 import { updateBlock } from '#ui/terminal/update-block.ts'
 import { view } from '#ui/terminal/view.ts'
 import { widthOf } from '#ui/text.ts'
+import { cpuStopwatch } from '../../../clock.ts'
 
 const MiB = 2 ** 20
 const nodes = ['node1', 'node2', 'node3']
@@ -274,4 +275,12 @@ test('finished tasks share one line, and a failed one keeps its own', () => {
     at(nowMs + 1000, { type: 'task-end', id, what: id, outcome, durationMs: 1000 })
   }
   expect(texts({ isLast: true })).toEqual(['✔ test, save | 2.0 s', '✖ copy | 1.0 s'])
+})
+
+test('a wave with the changes of thousands of users is shown at once', () => {
+  const whats = Array.from({ length: 8000 }, (_, index) => `create the user ${index}`)
+  const cpuMs = cpuStopwatch()
+  at(0, wave(1, whats, ['node1']))
+  expect(texts()[0]).toContain('create the user 0, create the user 1')
+  expect(cpuMs()).toBeLessThan(500)
 })
