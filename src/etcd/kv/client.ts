@@ -1,4 +1,5 @@
 import type { Secret } from '#base/secret.ts'
+import { authRequest, type AuthChange } from './auth-changes.ts'
 import { failedWith, KvError, reasonOf } from './errors.ts'
 import type { Call, Grpc } from './grpc.ts'
 import { rangeAnswer, rangeRequest, txnAnswer, txnRequest, watchAnswer, watchRequest } from './messages.ts'
@@ -156,6 +157,10 @@ export class KvClient {
   async permissionsOf(role: string): Promise<{ type: number; key: Buffer; end: Buffer }[]> {
     const answer = await this.#auth('RoleGet', `read the role ${role}`, [[1, Buffer.from(role)]])
     return answer.each(2, (each) => ({ type: each.number(1), key: each.bytes(2), end: each.bytes(3) }))
+  }
+
+  async changeAuth(change: AuthChange): Promise<void> {
+    await this.#auth(change.method, 'change users and roles', authRequest(change))
   }
 
   #auth(method: string, what: string, request: readonly Field[] = []): Promise<Message> {

@@ -124,7 +124,7 @@ async function askForConsent(
       return { about: [each], question, kept: `the password of ${each.user} was not changed` }
     }),
   ]
-  const [declined, refusals]: [Difference[], DeployError[]] = [[], []]
+  const [declined, refusals]: [Set<Difference>, DeployError[]] = [new Set(), []]
   for (const { about, question, kept } of questions.filter((each) => each.about.length > 0)) {
     const isConfirmed = await ask.confirm(question, '--yes').catch((error: unknown) => {
       if (!(error instanceof DeployError) || error.exitCode !== exitCode.refused) throw error
@@ -132,10 +132,10 @@ async function askForConsent(
       return false
     })
     if (isConfirmed) continue
-    declined.push(...about)
+    for (const each of about) declined.add(each)
     emit({ type: 'warning', message: kept })
   }
-  return { allowed: differences.filter((each) => !declined.includes(each)), refusals }
+  return { allowed: differences.filter((each) => !declined.has(each)), refusals }
 }
 
 const notChecked = 'users and roles are not checked: no healthy member was reached'

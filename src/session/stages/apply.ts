@@ -50,6 +50,11 @@ export async function applyWave<S>(
 }
 
 /** Works like `applyWave`, and runs the probes in the same command, after the changes. */
-export function applyWaveAndRead<S>(session: Session, wave: Wave<S>, probes: Observer['probes']): Promise<Applied> {
-  return apply({ ...contextOf(session), probes }, wave, 1)
+export function applyWaveAndRead<S>(
+  session: Session,
+  wave: Wave<S>,
+  probes: Observer['probes'],
+  number = 1,
+): Promise<Applied> {
+  return apply({ ...contextOf(session), probes }, wave, number)
 }

@@ -23,7 +23,8 @@ import { changesOf } from './changes.ts'
 import { warnOfNewPasswords } from './clients.ts'
 import { differencesOf, turnOn, type Difference } from './differences.ts'
 import { recordingPasswords, type Passwords } from './passwords.ts'
-import { completeAuth, parseAuth, readScript, type FoundAuth } from './read.ts'
+import { completeAuth, parseAuth, readAuthOn, readScript, type FoundAuth } from './read.ts'
+import { sendMany } from './send-many.ts'
 
 export interface Wishes {
   auth: Auth
@@ -57,11 +58,12 @@ function wanted(found: FoundAuth, { auth, passwords, allowed, turnsOn }: Wishes)
   // Test root's password before turning authentication on: with a wrong one, etcd-deploy would lock itself out.
   const checked =
     switches && own?.kind === 'same' ? new Map(passwords).set(root, { ...own, kind: 'unrecorded' }) : passwords
+  const accepted = new Set(allowed.map(({ what }) => what))
   const isAllowed = (difference: Difference): boolean =>
     difference.kind === 'request' ||
     difference.kind === 'new-user' ||
     (switches && 'user' in difference && difference.user === root) ||
-    allowed.some(({ what }) => what === difference.what)
+    accepted.has(difference.what)
   return [...differencesOf(auth, found, checked).filter(isAllowed), ...(switches ? [turnOn] : [])]
 }
 
@@ -91,9 +93,13 @@ export function applyDifferences(
       before,
       differences.filter(({ kind }) => kind === 'password'),
     )
-    const changes = changesOf(cluster, node, differences, before, (checked) => onNewPasswords(before, [checked]))
     const found = await recordingPasswords(store, before.clusterId, passwordsAfter(differences), async () => {
-      const { readings, failures } = await applyWaveAndRead(locked, changes, probes)
+      const rest = await sendMany(locked, node.name, differences, async () =>
+        (await import('#session/kv/open.ts')).openKv(locked, node.name),
+      )
+      if (rest.length === 0) return readAuthOn(locked, node)
+      const changes = changesOf(cluster, node, rest, before, (checked) => onNewPasswords(before, [checked]))
+      const { readings, failures } = await applyWaveAndRead(locked, changes, probes, rest === differences ? 1 : 2)
       if (failures.length > 0) throw combineErrors(failures, 'the users and roles could not be changed')
       return foundIn(locked, node, readings)
     })

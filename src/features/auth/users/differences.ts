@@ -1,15 +1,16 @@
 import type { Secret } from '#base/secret.ts'
-import { root } from '#inventory/auth-names.ts'
+import type { AuthChange } from '#etcd/kv/auth-changes.ts'
+import { accesses, root } from '#inventory/auth-names.ts'
 import type { Auth } from '#inventory/model.ts'
 import { usersWithRoot, type Password, type Passwords } from './passwords.ts'
 import { isSameRange, merged, permissionsOf, permissionText, rangeArguments, type Permission } from './permissions.ts'
 import type { FoundAuth } from './read.ts'
 
-/** One request to etcd that brings it closer to the inventory. */
+/** One request to etcd that brings it closer to the inventory. `args` are for etcdctl, and `call` does the same by etcd's API. */
 export type Difference = { what: string; why: string } & (
-  | { kind: 'request'; args: string[] }
+  | { kind: 'request'; args: string[]; call?: AuthChange }
   /** Needs consent. */
-  | { kind: 'deletion'; args: string[]; of: 'user' | 'role'; name: string }
+  | { kind: 'deletion'; args: string[]; call: AuthChange; of: 'user' | 'role'; name: string }
   | PasswordChange
 )
 
@@ -59,7 +60,15 @@ function ofRole(name: string, desired: readonly Permission[], stored: readonly P
     const { flags, keys } = rangeArguments(permission)
     const access = verb === 'grant' ? [permission.access.toLowerCase()] : []
     const what = `${verb === 'grant' ? 'let' : 'no longer let'} the role ${name} ${permissionText(permission)}`
-    return request(what, why, ['role', `${verb}-permission`, ...flags, '--', name, ...access, ...keys])
+    const method = verb === 'grant' ? 'RoleGrantPermission' : 'RoleRevokePermission'
+    const call = {
+      method,
+      name,
+      type: accesses.indexOf(permission.access),
+      key: permission.key,
+      end: permission.end,
+    } as const
+    return request(what, why, ['role', `${verb}-permission`, ...flags, '--', name, ...access, ...keys], call)
   }
   const grants = desired.flatMap((permission) => {
     const before = present.find((each) => isSameRange(each, permission))
@@ -72,7 +81,9 @@ function ofRole(name: string, desired: readonly Permission[], stored: readonly P
     return isAlone ? grant : [change('revoke', before, 'the inventory grants another access'), grant]
   })
   const created =
-    stored === undefined ? [request(`create the role ${name}`, 'missing', ['role', 'add', '--', name])] : []
+    stored === undefined
+      ? [request(`create the role ${name}`, 'missing', ['role', 'add', '--', name], { method: 'RoleAdd', name })]
+      : []
   return {
     first: [...created, ...grants],
     second: present
@@ -93,14 +104,24 @@ function ofUser(
   const created: Difference = { kind: 'new-user', what: `create the user ${user}`, why, ...about }
   const grants = roles
     .filter((role) => stored?.includes(role) !== true)
-    .map((role) => request(`give the role ${role} to ${user}`, 'missing', ['user', 'grant-role', '--', user, role]))
+    .map((role) =>
+      request(`give the role ${role} to ${user}`, 'missing', ['user', 'grant-role', '--', user, role], {
+        method: 'UserGrantRole',
+        name: user,
+        role,
+      }),
+    )
   // root may do everything already, so its further roles are ignored.
   const surplus = user === root ? [] : (stored ?? []).filter((role) => !roles.includes(role))
   const change = stored === undefined ? undefined : passwordChange(user, password)
   return {
     first: [...(stored === undefined ? [created] : []), ...grants],
     second: surplus.map((role) =>
-      request(`take the role ${role} from ${user}`, notDeclared, ['user', 'revoke-role', '--', user, role]),
+      request(`take the role ${role} from ${user}`, notDeclared, ['user', 'revoke-role', '--', user, role], {
+        method: 'UserRevokeRole',
+        name: user,
+        role,
+      }),
     ),
     last: change === undefined ? [] : [{ ...change, ...about }],
   }
@@ -123,12 +144,13 @@ function undeclared(of: 'user' | 'role', found: ReadonlyMap<string, unknown>, de
     .filter((name) => name !== root && !Object.hasOwn(declared, name))
     .map((name) => {
       const args = [of, 'delete', '--', name]
-      return { kind: 'deletion', what: `delete the ${of} ${name}`, why: notDeclared, args, of, name }
+      const call = { method: of === 'user' ? 'UserDelete' : 'RoleDelete', name } as const
+      return { kind: 'deletion', what: `delete the ${of} ${name}`, why: notDeclared, args, call, of, name }
     })
 }
 
 const notDeclared = 'not in the inventory'
 
-function request(what: string, why: string, args: string[]): Difference {
-  return { kind: 'request', what, why, args }
+function request(what: string, why: string, args: string[], call?: AuthChange): Difference {
+  return { kind: 'request', what, why, args, ...(call && { call }) }
 }

@@ -5,9 +5,16 @@ import { join } from 'node:path'
 
 import { expect, onTestFinished, test } from 'vitest'
 
+import { Secret } from '#base/secret.ts'
+import { nothingFound } from '#features/auth/users/compare.ts'
+import { differencesOf, turnOn } from '#features/auth/users/differences.ts'
 import { permissionText } from '#features/auth/users/permissions.ts'
-import { readAuth } from '#features/auth/users/read.ts'
+import { readAuth, type FoundAuth } from '#features/auth/users/read.ts'
+import { sendMany } from '#features/auth/users/send-many.ts'
 import type { Host } from '#host/host.ts'
+import type { Auth } from '#inventory/model.ts'
+import type { Session } from '#session/session.ts'
+import { authOf } from '../../../unit/features/auth/samples.ts'
 import { someReleases, startEtcd } from '../../etcd/kv/local-etcd.ts'
 
 test.each(someReleases)(
@@ -35,6 +42,34 @@ test.each(someReleases)(
     expect(readFileSync(calls).length).toBeLessThanOrEqual(4)
   },
 )
+
+test.each(someReleases)('many changes reach etcd $version over one connection', async ({ tarball }) => {
+  const etcd = await startEtcd(tarball)
+  onTestFinished(() => etcd.stop())
+  const access = ['etcd-deploy-test', join(etcd.folder, 'etcdctl'), '', '', '', `http://127.0.0.1:${etcd.port}`]
+  const passwords = new Map([['u1', { kind: 'changed', secret: new Secret('Pa55 wörd') } as const]])
+  const session = { emit() {}, fence: {} } as unknown as Session
+  const reach = async (auth: Auth, before: FoundAuth): Promise<FoundAuth> => {
+    const differences = [...differencesOf(auth, before, before === nothingFound ? passwords : new Map()), turnOn]
+    expect(await sendMany(session, 'local', differences, async () => etcd.client())).toEqual([turnOn])
+    const found = await readAuth(localHost, access, new AbortController().signal)
+    expect(differencesOf(auth, found, new Map())).toEqual([])
+    return found
+  }
+  const numbered = <T>(letter: string, count: number, of: (index: number) => T): Record<string, T> =>
+    Object.fromEntries(Array.from({ length: count }, (_, index) => [`${letter}${index}`, of(index)]))
+  const first = authOf({
+    roles: numbered('r', 18, () => ({ read: ['', { key: 'k' }], write: [{ from: 'a' }], readWrite: ['/¿'] })),
+    users: numbered('u', 4, (index) => ({ roles: [`r${index}`] })),
+  })
+  const second = authOf({
+    roles: numbered('r', 17, () => ({ readWrite: [{ key: 'k' }, { from: 'a', to: 'c' }] })),
+    users: numbered('u', 3, () => ({ roles: ['r1'] })),
+  })
+  await reach(second, await reach(first, nothingFound))
+  await etcd.etcdctl('auth', 'enable')
+  await etcd.etcdctl('--user=u1:Pa55 wörd', 'put', 'k', 'v')
+})
 
 const localHost = {
   name: 'local',
