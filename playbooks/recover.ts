@@ -17,17 +17,14 @@ import {
   start,
 } from 'etcd-deploy'
 
-// `recover` and `snapshot restore` form a large cluster through one member: `restoreFirstMember`, `startFirstMember`,
-// member-add.ts for each further node, and then up.ts. A small one needs only up.ts. See docs/recovery-states.md.
+// `recover` and `snapshot restore` form a cluster through one member: `restoreFirstMember`, `startFirstMember`,
+// member-add.ts for each further node, and then up.ts. A small file needs only up.ts. See docs/recovery-states.md.
 
-/**
- * No client is served yet, so the data can still be replaced. The data has a stage of its own, because `configuration`
- * would enable the unit as soon as the data exists.
- */
+/** No client is served yet, and the unit stays disabled, so the data can still be corrected or replaced. */
 export const restoreFirstMember = definePlaybook({
   name: 'recover',
   stages: [
-    stage('the host of the first member is ready', [
+    stage('the first member has the data', [
       accounts,
       directories,
       binaries,
@@ -35,8 +32,8 @@ export const restoreFirstMember = definePlaybook({
       etcdctl,
       discardRollbackFiles,
       configuration,
+      restoreData,
     ]),
-    stage('the first member has the data', [restoreData]),
   ],
 })
 

@@ -26,7 +26,7 @@ export { configuration } from './steps/configuration.ts'
 export { directories } from './steps/directories.ts'
 export { discardRollbackFiles } from './steps/discard-rollback-files.ts'
 export { rememberFormed } from './steps/formed-marker.ts'
-export { restoreData } from './features/recovery/restore/steps.ts'
+export { restoreData } from './features/recovery/prepare/steps.ts'
 export { rollingRestart } from './steps/rolling-restart.ts'
 export { start } from './steps/start.ts'
 

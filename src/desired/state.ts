@@ -28,6 +28,8 @@ export interface DesiredState {
   keepsBinaries?: boolean
   /** The same for the secrets among the files of features, of which the hosts may have the last copy. */
   keepsSecrets?: boolean
+  /** These hosts keep their unit and certificates, for the cluster that follows. */
+  keepsUnitOn?: readonly NodeName[]
   /** The file with the password of root, if a host may need it and it is at hand. */
   rootPassword?: Secret<Uint8Array> | undefined
   /** A certificate for logging in as root to reset root's password, if the restored data has a different one. */
@@ -44,6 +46,8 @@ export type DesiredSnapshot = Pick<SnapshotStatus, 'file' | 'sizeBytes' | 'sha25
   isOnHost?: true
   /** Gives an uploaded file other users and roles. */
   patch?: { head: Buffer; tail: Buffer; tailAt: number } | undefined
+  /** These hosts have built their data already, for a cluster with this token. */
+  prepared?: { token: string; hosts: readonly NodeName[] } | undefined
 }
 
 export interface RemovedMember {
@@ -107,5 +111,5 @@ export interface EtcdStage extends Stage<DesiredState, ObservedState, StageTarge
 }
 
 /** The desired state for steps that only stop or remove members. It needs neither `pki/` nor a formed cluster. */
-export type DesiredHosts = Pick<DesiredState, 'cluster' | 'keepsBinaries' | 'keepsSecrets'>
+export type DesiredHosts = Pick<DesiredState, 'cluster' | 'keepsBinaries' | 'keepsSecrets' | 'keepsUnitOn'>
 export type HostsStep = Step<DesiredHosts, ObservedState>

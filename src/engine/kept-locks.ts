@@ -1,5 +1,6 @@
 import type { Host, Locked } from '#host/host.ts'
 import type { Emit } from './events.ts'
+import type { HostReading } from './playbook.ts'
 
 /**
  * Keeps the locks between the parts of an operation, such as its checks, its snapshot and its stages. So no other run
@@ -10,6 +11,7 @@ export class KeptLocks {
   /** The locks that no part uses at the moment. */
   readonly #idle = new Map<string, { host: string; lock: Locked }>()
   #isKeeping = false
+  #readings: ReadonlyMap<string, HostReading> = new Map()
 
   constructor(emit: Emit) {
     this.#emit = emit
@@ -44,6 +46,18 @@ export class KeptLocks {
       })
     }
     return true
+  }
+
+  /** Keeps the last readings of a part's stages, until the next part takes the locks. */
+  keepReadings(readings: ReadonlyMap<string, HostReading>): void {
+    this.#readings = readings
+  }
+
+  /** Returns those that are less than a second old. */
+  takeReadings(): Map<string, HostReading> {
+    const all = [...this.#readings]
+    this.#readings = new Map()
+    return new Map(all.filter(([, each]) => each.kind === 'read' && Date.now() - each.endedAtMs < 1000))
   }
 
   /** Hands the kept locks of these hosts to the next part. */

@@ -50,7 +50,8 @@ export async function holding<T>(locks: Locks, work: () => Promise<T>): Promise<
 export async function takeLocks(
   connections: ReadonlyMap<string, Connection>,
   fence: Fence,
-  options: Pick<Observer, 'probes' | 'emit' | 'signal' | 'timeoutMs'> & Pick<RunContext, 'keptLocks'>,
+  options: Pick<Observer, 'probes' | 'emit' | 'signal' | 'timeoutMs'> &
+    Pick<RunContext, 'keptLocks'> & { reusesReadings?: boolean },
 ): Promise<Locks> {
   const { keptLocks, emit, signal } = options
   const hosts = new Map(
@@ -61,6 +62,7 @@ export async function takeLocks(
   const readings = new Map<string, HostReading>()
   const ofKeeper = new Map<string, string>()
   const kept = (await keptLocks?.handOut([...hosts.keys()])) ?? new Map<Host, Locked>()
+  const earlier = keptLocks?.takeReadings()
   const held = new Map(kept)
   const lost = new AbortController()
   const release = async (): Promise<void> => {
@@ -69,15 +71,18 @@ export async function takeLocks(
   const { keeper } = fence
   const keeperProbes = keeper === undefined ? [] : [{ name: 'keeper', script: keeper.probe }]
   const take = async ([host, name]: Named): Promise<Refused[]> => {
-    const probes = collectProbes([...keeperProbes, ...options.probes(name)])
-    const limits = { signal, timeoutMs: options.timeoutMs(name) }
     const own = kept.get(host)
+    const last = own !== undefined && options.reusesReadings === true ? earlier?.get(name) : undefined
+    const known =
+      last?.kind === 'read' && options.probes(name).every((probe) => probe.name in last.outputs) ? last : undefined
+    const probes = collectProbes([...keeperProbes, ...(known === undefined ? options.probes(name) : [])])
+    const limits = { signal, timeoutMs: options.timeoutMs(name) }
     const lock = await (own === undefined
       ? host.lock(fence, probes.blocks, { what: 'take the lock', ...limits })
       : readUnder(own, host, probes.blocks, { what: 'read the host', ...limits }))
     if (lock.kind === 'held-by-other') return [{ host, name, holder: lock.holder }]
     held.set(host, own ?? lock)
-    readings.set(name, probes.reading(lock.result))
+    readings.set(name, known ?? probes.reading(lock.result))
     ofKeeper.set(name, lock.result.blocks[0]?.stdout ?? '')
     void lock.lost.then((error) => lost.abort(error))
     return []

@@ -109,6 +109,8 @@ export interface Stage<W, S, T = unknown> {
 export interface Provider<W, S, T = unknown> {
   /** At least one change is certain, so the run takes the locks at once instead of reading the hosts first. */
   readonly certainToChange?: boolean
+  /** Begins with the last readings of the operation's previous stages, if they have ended just now. */
+  readonly reusesReadings?: boolean
   /** Returns the probes for a host. Those for the first checks, or for the quorum check, are left out at other times. */
   readonly probes: (host: string, when?: Occasion) => Probe[]
   readonly observedFrom: (readings: ReadonlyMap<string, HostReading>) => S

@@ -27,15 +27,19 @@ export async function converge<W, S, T>(
   const nothingToDo = provider.certainToChange === true ? undefined : await compareWithoutLocks()
   if (nothingToDo !== undefined) return nothingToDo
   context.signal.throwIfAborted()
-  const locks = await takeLocks(context.connections, context.fence, { ...context, probes: provider.probes }).catch(
-    async (error: unknown) => {
-      // If a lock cannot be taken, the host may be unfit for a member. The checks in `compareWithoutLocks` explain that
-      // better.
-      const isHeld = error instanceof DeployError && error.exitCode === exitCode.refused
-      if (provider.certainToChange === true && !isHeld && !context.signal.aborted) await compareWithoutLocks()
-      throw error
-    },
-  )
+  const locks = await takeLocks(context.connections, context.fence, {
+    ...context,
+    probes: provider.probes,
+    reusesReadings: provider.reusesReadings === true,
+  }).catch(async (error: unknown) => {
+    // If a lock cannot be taken, the host may be unfit for a member. The checks in `compareWithoutLocks` explain that
+    // better.
+    const isHeld = error instanceof DeployError && error.exitCode === exitCode.refused
+    if (provider.certainToChange === true && !isHeld && !context.signal.aborted) await compareWithoutLocks()
+    throw error
+  })
   const locked = { ...context, signal: AbortSignal.any([context.signal, locks.lost]) }
-  return holding(locks, () => runLocked(stages, provider, locked, locks))
+  const outcome = await holding(locks, () => runLocked(stages, provider, locked, locks))
+  context.keptLocks?.keepReadings(locks.readings)
+  return outcome
 }

@@ -11,17 +11,13 @@ import { declaredPassword, keptPassword, type PasswordSources } from './password
  * inventory and of the other hosts, and the probe is repeated. So a host that keeps the right one costs no round trip,
  * and no question.
  */
-export function lendingPasswords(sources: PasswordSources): ReadonlyMap<string, Connection> {
+export function passwordLender(sources: PasswordSources): (connection: Connection) => Connection {
   let known: Promise<Uint8Array[]> | undefined
   const passwords = (): Promise<Uint8Array[]> => (known ??= allPasswords(sources))
-  return new Map(
-    [...sources.connections].map(([name, connection]) => [
-      name,
-      connection.kind === 'connected'
-        ? { ...connection, host: lendingHost(connection.host, sources, passwords) }
-        : connection,
-    ]),
-  )
+  return (connection) =>
+    connection.kind === 'connected'
+      ? { ...connection, host: lendingHost(connection.host, sources, passwords) }
+      : connection
 }
 
 function lendingHost(host: Host, { cluster, signal }: PasswordSources, passwords: () => Promise<Uint8Array[]>): Host {

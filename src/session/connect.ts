@@ -22,6 +22,8 @@ export interface Connecting {
   isAttended?: boolean
   /** Hosts that the user has declared dead. The command does not wait long for them. */
   dead?: readonly NodeName[] | undefined
+  /** Any host may be dead. */
+  isImpatient?: boolean | undefined
   onConnection?: (name: NodeName, connection: Connection) => void
 }
 
@@ -68,11 +70,19 @@ export async function connectToMembers(
   places: ReadonlyMap<NodeName, readonly SshTarget[]> | undefined,
   connecting: Connecting,
 ): Promise<ReadonlyMap<string, Connection>> {
-  const connections = await connectToAll(cluster, places, connecting)
-  if (cluster.auth?.root === undefined) return connections
-  const { lendingPasswords } = await import('#login/lending-hosts.ts')
-  const ofNodes = new Map([...connections].filter(([host]) => cluster.nodes.some(({ name }) => name === host)))
-  return new Map([...connections, ...lendingPasswords({ ...connecting, cluster, connections: ofNodes })])
+  if (cluster.auth?.root === undefined) return connectToAll(cluster, places, connecting)
+  const { passwordLender } = await import('#login/lending-hosts.ts')
+  const ofNodes = new Map<string, Connection>()
+  const lendTo = passwordLender({ ...connecting, cluster, connections: ofNodes })
+  const borrowing = new Map<string, Connection>()
+  const onConnection = (name: NodeName, connection: Connection): void => {
+    if (cluster.nodes.some((node) => node.name === name)) {
+      ofNodes.set(name, connection)
+      borrowing.set(name, lendTo(connection))
+    }
+    connecting.onConnection?.(name, borrowing.get(name) ?? connection)
+  }
+  return new Map([...(await connectToAll(cluster, places, { ...connecting, onConnection })), ...borrowing])
 }
 
 /**
@@ -86,12 +96,13 @@ export async function connectToLiving(
 ): Promise<{ connections: Map<string, Connection>; all: Promise<void> }> {
   const connections = new Map<string, Connection>()
   const living = cluster.nodes.filter(({ name }) => connecting.dead?.includes(name) !== true)
-  // A host can borrow the password of root only from hosts that are connected.
-  const beginsEarly = living.length < cluster.nodes.length && cluster.auth?.root === undefined
   const ofLiving = Promise.withResolvers<void>()
   const onConnection = (name: NodeName, connection: Connection): void => {
     connections.set(name, connection)
-    if (beginsEarly && living.every((node) => connections.has(node.name))) ofLiving.resolve()
+    if (living.length < cluster.nodes.length && living.every((node) => connections.has(node.name))) ofLiving.resolve()
+    // The newest shared state may be on a slower host.
+    if (connecting.isImpatient === true && cluster.state === undefined && connection.kind === 'connected')
+      setTimeout(ofLiving.resolve, 1000).unref()
   }
   const all = connectToMembers(cluster, places, { ...connecting, onConnection }).then((inOrder) => {
     connections.clear()
@@ -108,15 +119,20 @@ export function reconnecting(cluster: Cluster, connections: Map<string, Connecti
     attempts ??= (await import('#host/attempts.ts')).attempts()
     closeAll(new Map([...connections].filter(([each]) => each === name)))
     const alone = { ...cluster, nodes: cluster.nodes.filter((node) => node.name === name) }
-    for (const [, connection] of await connectToMembers(alone, undefined, { ...connecting, attempts }))
+    for (const [, connection] of await connectToMembers(alone, undefined, {
+      ...connecting,
+      attempts,
+      dead: [],
+      isImpatient: false,
+    }))
       connections.set(name, connection)
   }
 }
 
-function connectTimeoutMs(cluster: Machines, name: NodeName, { command, dead }: Connecting): number {
+function connectTimeoutMs(cluster: Machines, name: NodeName, { command, dead, isImpatient }: Connecting): number {
   const { connectMs } = timeoutsOf(cluster, name)
   // A longer limit than the default shows that hosts are slow, and a slow host must not count as dead.
-  const isDead = dead?.includes(name) === true && connectMs <= 20_000
+  const isDead = (isImpatient === true || dead?.includes(name) === true) && connectMs <= 20_000
   return Math.min(connectMs, isDead ? 5000 : (commandTraits(command).connectMs ?? Infinity))
 }
 

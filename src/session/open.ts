@@ -18,6 +18,8 @@ export interface Reaching {
    * before it decides anything.
    */
   dead?: (local: LocalCluster) => Promise<readonly NodeName[]>
+  /** Waits for no host longer than for a dead one, and begins a second after the first login. See `dead`. */
+  isImpatient?: boolean
   /**
    * Returns all SSH addresses of nodes that may have other addresses than in the inventory, the preferred one first. It
    * may include nodes that are no longer in the inventory.
@@ -59,7 +61,7 @@ export async function openCluster<T>(
   let on: Opened['on']
   let places: ReadonlyMap<NodeName, readonly SshTarget[]> | undefined
   let mistake: DeployError | undefined
-  const connecting = { ...given }
+  const connecting: Connecting = { ...given, isImpatient: opening.isImpatient }
   try {
     on = narrowed(cluster, opening.on)
     opening.beforeConnecting?.(cluster)

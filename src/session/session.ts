@@ -85,8 +85,8 @@ export async function withSession(
   // A question may stay open for hours, and must not block a colleague's repair or a nightly job.
   const aside = <T>(question: () => Promise<T>): Promise<T> => keptLocks.release().then(() => output.aside(question))
   const { reveal, signal, stopListening, ...dialog } = openDialog(options, { aside, isUnattended })
-  const confirm = async (question: string, flag: string): Promise<boolean> => {
-    const isConfirmed = await dialog.ask.confirm(question, flag)
+  const confirm = async (question: string, flag: string, withdrawn?: AbortSignal): Promise<boolean> => {
+    const isConfirmed = await dialog.ask.confirm(question, flag, withdrawn)
     if (isConfirmed) recorder?.onConsent(flag)
     return isConfirmed
   }

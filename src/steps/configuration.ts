@@ -22,11 +22,16 @@ export const configuration: EtcdStep = {
     return reachedHosts(observed).flatMap(([host, on]) => {
       const member = desired.members.get(host)
       if (member === undefined) return []
-      const wrong = differing(on, startFiles(member, on))
+      const isFirstMember = desired.restores?.isOnHost === true
+      // The first member of a restore never starts without data, so it gets its final settings at once.
+      const wrong = differing(on, isFirstMember ? [member.envOnceFormed, member.unit] : startFiles(member, on))
       const mayWrite = restartTogether || on.process === undefined || runsAsDesired(on.process, member)
       // If the host booted before its data is restored, the member would start empty beside members with the data of
-      // the snapshot.
-      const mustStayDisabled = desired.restores !== undefined && !hasWholeMember(clusterOn(desired.cluster, host), on)
+      // the snapshot. Data that stays on its host may need corrections until the controller starts the member.
+      const isIncomplete = isFirstMember
+        ? on.process === undefined
+        : !hasWholeMember(clusterOn(desired.cluster, host), on)
+      const mustStayDisabled = desired.restores !== undefined && isIncomplete
       if (wrong.length > 0 && mayWrite)
         return [writeChange(observed, host, on, wrong, { service: desired.cluster.service.name, mustStayDisabled })]
       if (mustStayDisabled) return []
@@ -47,7 +52,7 @@ function writeChange(
 ): EtcdChange {
   const change = putFiles(observed, host, `write ${wrong.map((file) => file.path).join(', ')}`, wrong)
   // systemd reads the environment file at each start, without a reload.
-  const isCurrent = on.unit.loaded && on.unit.enabled && !on.unit.needsReload
+  const isCurrent = on.unit.loaded && (on.unit.enabled || mustStayDisabled) && !on.unit.needsReload
   if (isCurrent && wrong.every(({ path }) => path.endsWith('.env'))) return change
   const isNew = !on.unit.loaded && wrong.some(({ path }) => path.endsWith('.service') && !on.files.has(path))
   const enable = isNew ? 'enable-new' : 'enable'

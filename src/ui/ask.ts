@@ -7,6 +7,9 @@ import type { Ask } from '#engine/events.ts'
 import { cleanLine, wrap } from './text.ts'
 
 export interface AskPerson extends Ask {
+  /** `withdrawn` closes the question, which then throws. */
+  confirm(question: string, flag: string, withdrawn?: AbortSignal): Promise<boolean>
+  typed(question: string, expected: string, flag: string, withdrawn?: AbortSignal): Promise<boolean>
   /** `instead` explains how to provide the secret without a terminal. */
   secret(label: string, instead: string): Promise<Secret>
   /** Returns the input unchanged. `flag` is the option that replaces the question without a terminal. */
@@ -28,12 +31,13 @@ export interface Asking {
 }
 
 export function createAsk(asking: Asking): AskPerson {
-  const { input = process.stdin, output = process.stderr, signal } = asking
+  const { input = process.stdin, output = process.stderr } = asking
   const interrupt = asking.interrupt ?? (() => process.kill(process.pid, 'SIGINT'))
   // Logins run at the same time, but the user answers one question after the other.
   let before: Promise<unknown> = Promise.resolve()
 
-  function read(prompt: string, echo = true): Promise<string> {
+  function read(prompt: string, echo = true, withdrawn?: AbortSignal): Promise<string> {
+    const signal = withdrawn === undefined ? asking.signal : AbortSignal.any([asking.signal, withdrawn])
     const turn = before.then(() => asking.aside(() => readLine(prompt, { input, output, signal, interrupt, echo })))
     before = turn.catch(() => {})
     return turn
@@ -49,19 +53,29 @@ export function createAsk(asking: Asking): AskPerson {
     })
   }
 
-  async function answer(question: string, flag: string, prompt: string): Promise<string | undefined> {
+  async function answer(
+    question: string,
+    flag: string,
+    prompt: string,
+    withdrawn?: AbortSignal,
+  ): Promise<string | undefined> {
     if (asking.given.has(flag)) return undefined
     refuseWithoutTerminal(question, `${flag} answers it.`)
-    return read(prompt)
+    return read(prompt, true, withdrawn)
   }
 
   return {
-    async confirm(question, flag) {
-      const typed = await answer(question, flag, `${shown(`${question} [y/N]`, output)} `)
+    async confirm(question, flag, withdrawn) {
+      const typed = await answer(question, flag, `${shown(`${question} [y/N]`, output)} `, withdrawn)
       return typed === undefined || /^y(es)?$/i.test(typed.trim())
     },
-    async typed(question, expected, flag) {
-      const typed = await answer(question, flag, `${shown(question, output)}\nType ${expected} to continue: `)
+    async typed(question, expected, flag, withdrawn) {
+      const typed = await answer(
+        question,
+        flag,
+        `${shown(question, output)}\nType ${expected} to continue: `,
+        withdrawn,
+      )
       return typed === undefined || typed.trim() === expected
     },
     async text(question, flag) {
@@ -102,7 +116,11 @@ function readLine(prompt: string, { input, output, signal, interrupt, echo }: Li
         interrupt()
         reject(new DeployError({ message: 'interrupted at a question', exitCode: exitCode.interrupted }))
       })
-    const onAbort = () => end(() => reject(signal.reason as Error))
+    const onAbort = () =>
+      end(() => {
+        output.write('\n')
+        reject(signal.reason as Error)
+      })
     signal.addEventListener('abort', onAbort)
     // In raw mode, Ctrl-C is a key and not a signal. Ctrl-D closes the input.
     lines.on('SIGINT', onInterrupt)

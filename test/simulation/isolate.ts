@@ -55,10 +55,10 @@ function useClock(): void {
   // Deadlines must pass, and a cache of one command must have expired for the next.
   const elapsed = performance.now.bind(performance)
   performance.now = () => elapsed() + clock.skippedMs
-  timers.setTimeout = <T>(ms = 0, value?: T) => {
+  timers.setTimeout = <T>(ms = 0, value?: T, options?: { signal?: AbortSignal | undefined }) => {
     clock.of.nowMs += ms
     clock.skippedMs += ms
-    return timers.setImmediate(value)
+    return timers.setImmediate(value, options)
   }
 }
 

@@ -75,11 +75,11 @@ export function removalPatch(
   { keys, leases, moves }: Removal,
 ): DatabasePatch | undefined {
   const last = lastRecord(read, sizeBytes)
-  // etcd panics at its start if a key is deleted twice.
-  const deleted = changesAfter(read, sizeBytes, last.revision - 1).filter(({ lease }) => lease === 0n)
+  // etcd panics at its start if a key is deleted twice. A restore patches its data at most twice.
+  const deleted = changesAfter(read, sizeBytes, last.revision - 2).filter(({ lease }) => lease === 0n)
   const isDeleted = new Set(deleted.map(({ key }) => key))
   const left = keys.filter((key) => !isDeleted.has(key))
-  const all = leasesIn(read, sizeBytes)
+  const all = leases.size === 0 ? [] : leasesIn(read, sizeBytes)
   if (left.length === 0 && !all.some(({ id }) => leases.has(id))) return undefined
   // A restore compacts up to its empty record. Deletions in that revision leave no revision at which the keys exist.
   const [revision, first] = last.isEmpty ? [last.revision, last.place + 1] : [storedRevision(read, sizeBytes) + 1, 0]
@@ -93,7 +93,12 @@ export function removalPatch(
     if (newId !== undefined) return [leaseRecord(newId, ttlS)]
     return leases.has(id) ? [] : [record]
   })
-  return replaceBuckets(read, sizeBytes, { lease }, changes.length === 0 ? {} : { key: changes })
+  return replaceBuckets(
+    read,
+    sizeBytes,
+    leases.size === 0 ? {} : { lease },
+    changes.length === 0 ? {} : { key: changes },
+  )
 }
 
 /** The key keeps its create revision, which is its place in an election. */

@@ -2,13 +2,13 @@
  * Past data: backups, their copies, the journal and etcd's history. This directory has no command. It leads from an
  * argument to a source, and from there to a verified file or to keys.
  */
-export { archiveIn, archiveOnHosts, type Archive } from './archive.ts'
+export { archiveOnHosts } from './archive.ts'
 export type { BackupHost, BackupJson, ListedHost, RestoreRequest } from './backups/backup-model.ts'
 export { backupName, fetchedPath } from './backups/backup-name.ts'
-export { backupRemarks, doubtsAbout, markOfBackup, newestFirst, newestGood } from './backups/choose-backup.ts'
+export { backupRemarks, doubtsAbout, newestFirst, newestGood } from './backups/choose-backup.ts'
 export { copiedBackups, copiesIn, type Copies } from './backups/copies.ts'
 export { fetchBackup } from './backups/fetch-backup.ts'
-export { clockToleranceMs, timeOf } from './backups/parse-backups.ts'
+export { clockToleranceMs } from './backups/parse-backups.ts'
 export {
   findBackup,
   listingOf,
@@ -18,12 +18,12 @@ export {
   readBackupHosts,
   readBackups,
   readListing,
-  refuseMissingFile,
   refuseUnknown,
 } from './backups/read-backups.ts'
 export { spansText } from './backups/spans-text.ts'
 export { unpackedSnapshot } from './backups/unpack.ts'
-export { eraAt, farRevisions, readEras, warnOfOtherEra } from './eras.ts'
+export { chooseData, requestOf, warnOfLoneJournals } from './choose-data.ts'
+export { farRevisions } from './eras.ts'
 export { atRevision, eraOf, findPast, markOfTime, timeUnknown, type Search, type Serving } from './keys/find.ts'
 export {
   neededMoment,
@@ -38,6 +38,6 @@ export { isFile, readFile, readFrom } from './keys/snapshot.ts'
 export { eachKey, readPresent, withSpools, type Keys, type NewSpool, type Present } from './keys/spools.ts'
 export { readTimeline, Timeline, type Jump } from './keys/timeline.ts'
 export { reportTimeOf } from './moments.ts'
-export { newestOf } from './newest-backup.ts'
-export { allAfter, choosePoint, reportReplay, type Point, type PointChoice, type Replayed } from './point.ts'
-export { isLarge, isLargeFile, readSnapshot } from './read-snapshot.ts'
+export { allAfter, reportReplay, type Point } from './point.ts'
+export { isLarge, isLargeFile, readSnapshot, revisionOfFile } from './read-snapshot.ts'
+export { localData, proveJournal, testPath, timeOfPoint } from './replay/replayed.ts'

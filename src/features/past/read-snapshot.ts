@@ -2,7 +2,7 @@ import { statSync } from 'node:fs'
 import { basename } from 'node:path'
 
 import { task } from '#engine/task.ts'
-import { snapshotToRestore, type SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
+import { snapshotToRestore, servedRevision, type SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import type { Session } from '#session/session.ts'
 
 /** Verifies and reads a file on the controller, and shows the progress if that takes long. */
@@ -39,4 +39,9 @@ export function isLarge({
   totalSizeBytes?: number | undefined
 }): boolean {
   return totalSizeBytes >= 32 * 2 ** 20
+}
+
+/** The revision that a member with this data reports. Returns 0 for a file that only etcd's own tools can read. */
+export function revisionOfFile({ file, revision, totalSizeBytes }: SnapshotToRestore): number {
+  return revision === undefined || totalSizeBytes === undefined ? 0 : servedRevision({ file, revision, totalSizeBytes })
 }

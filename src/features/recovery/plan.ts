@@ -11,7 +11,11 @@ import { beginOperation } from '#session/operation/record.ts'
 import type { Plan } from '#session/operation/run.ts'
 import type { Session } from '#session/session.ts'
 import { withLocks } from '#session/with-locks.ts'
-import { RestoredLocks } from './locks/announce.ts'
+import { resumeLocks } from './locks/confirm.ts'
+import { patroniRestored } from './locks/messages.ts'
+import { withLaterLocks } from './locks/remove.ts'
+import { lockReader, type ReadLocks } from './locks/stored.ts'
+import { prepareAhead, type Prepared } from './prepare/ahead.ts'
 import { formCluster, type FormOptions } from './restore/form.ts'
 import { confirmGone } from './restore/gone.ts'
 import { isAmong, namesOf } from './restore/members.ts'
@@ -23,13 +27,18 @@ import { situationOf, type Situation } from './restore/situation.ts'
 import { rescueWrites } from './restore/start-over.ts'
 
 /** What a run has found before it chooses the data. */
-export interface Planning extends Situation {
+interface Assessed extends Situation {
   /** The session with the whole inventory, including the dead hosts. */
   whole: Session
   found: BeforeRestore
   /** The ID of the cluster that exists now. */
   present: string | undefined
-  locks: RestoredLocks
+}
+
+export interface Planning extends Assessed {
+  readLocks: ReadLocks
+  allowsOldLocks: boolean
+  leave: Leave
 }
 
 /** A way to choose the data: `recover` takes the newest that is left, and `snapshot restore` what the user names. */
@@ -38,7 +47,7 @@ export interface Way {
   replaces: boolean
   /** Returns true if the unfinished operation cannot be resumed, so that a new one takes its place. */
   startsOver?(whole: Session, found: BeforeRestore, store: PkiStore | undefined): Promise<boolean>
-  choose(now: Planning): Promise<Choice>
+  choose(situation: Planning): Promise<Choice>
 }
 
 export interface Choice extends FormOptions {
@@ -63,41 +72,57 @@ export async function planRestoration(
   leave: Leave,
 ): Promise<Plan> {
   await refuseLiveRun(whole)
-  const now = await assess(whole, options, way, found)
-  const choice = await way.choose(now)
+  const assessed = await assess(whole, way, found)
+  const allowsOldLocks = options.allowOldLocks === true
+  const situation = { ...assessed, readLocks: lockReader(assessed.session), allowsOldLocks, leave }
+  const choice = await way.choose(situation)
   let takeData: TakeData
+  let prepared: Prepared | undefined
   return {
     record: choice.record,
     check: choice.check,
     ask: async () => {
-      takeData = await (now.settled === undefined ? choice.confirm() : confirmResuming(now, now.settled, choice))
+      takeData = await (situation.settled === undefined
+        ? choice.confirm()
+        : confirmResuming(situation, situation.settled, choice))
     },
-    prepare: () => takeData(),
-    ...((now.clusterId !== undefined || now.gone.length > 0) && withoutGoneNodes(now)),
-    run: (_, about) => formCluster(now.session, options, about, { ...choice, readLocks: now.locks.read }, leave),
+    prepare: async () => {
+      const facts = await takeData()
+      const record = { ...choice.record, args: { ...choice.record.args, ...facts } }
+      if (situation.settled === undefined && !situation.hasEnded)
+        prepared = await prepareAhead(situation, record, choice.snapshot)
+      await found.silence.giveUp()
+      return { ...facts, ...(prepared && (await withLaterLocks(situation, restorationOf(record)))) }
+    },
+    ...((situation.clusterId !== undefined || situation.gone.length > 0) && withoutGoneNodes(situation)),
+    run: (_, about) => formCluster(situation, options, about, { ...choice, prepared }),
     report: async (_, { observed }, { intent }) => {
       const recorded = restorationOf(intent.operation)
-      leave(now.locks.report(recorded))
+      if (recorded.hasPatroni === true) whole.emit(patroniRestored)
       await choice.report(recorded, observed)
     },
   }
 }
 
-async function assess(whole: Session, options: RestorationOptions, way: Way, read: BeforeRestore): Promise<Planning> {
+async function assess(whole: Session, way: Way, read: BeforeRestore): Promise<Assessed> {
   const store = await whole.state.openPki()
   const startsOver = (await way.startsOver?.(whole, read, store)) === true
   const { found, asRestored } = duringTlsEnable(whole.cluster, startsOver ? { ...read, own: undefined } : read)
   const present = presentClusterId(whole.cluster, found.observed, store)
   const { session, ...rest } = situationOf(whole, found, store, way.replaces ? present : undefined)
-  const situation = { ...rest, session: { ...session, cluster: asRestored(session.cluster) } }
-  return { ...situation, whole, found, present, locks: new RestoredLocks(situation, options) }
+  return { ...rest, session: { ...session, cluster: asRestored(session.cluster) }, whole, found, present }
 }
 
 /** The data is settled, so only hosts that have died since the last run need a confirmation. */
-async function confirmResuming(now: Planning, settled: Restoration, { named, record }: Choice): Promise<TakeData> {
-  const locks = now.locks.resume(settled)
-  await confirmGone(now, named, record.finish)
-  return async () => ({ ...locks, ...(await rescueWrites(now)) })
+async function confirmResuming(
+  situation: Planning,
+  settled: Restoration,
+  { named, record }: Choice,
+): Promise<TakeData> {
+  await situation.found.silence.waitOut()
+  const locks = resumeLocks(situation, settled)
+  await confirmGone(situation, named, record.finish)
+  return async () => ({ ...locks, ...(await rescueWrites(situation)) })
 }
 
 /** The record of a new or resumed restore or recovery. */

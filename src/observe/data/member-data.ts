@@ -1,7 +1,8 @@
 import { walDirOf } from '#deployed/layout.ts'
-import type { HostCluster } from '#inventory/model.ts'
+import type { HostCluster, Cluster, NodeName } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { isHealthy } from '../members.ts'
-import type { ReachedHost } from '../state.ts'
+import { reachedHosts, type ReachedHost, type ObservedState } from '../state.ts'
 
 /** The one rule for whether a host has lost the data of its member. */
 export function lacksData(cluster: HostCluster, host: ReachedHost): boolean {
@@ -39,4 +40,11 @@ export function runsOnDeletedData(cluster: HostCluster, on: ReachedHost): boolea
   const [data, log] = [environment['ETCD_DATA_DIR'], environment['ETCD_WAL_DIR']]
   const hasOurPaths = data === cluster.paths.data && log === walDirOf(cluster)
   return hasOurPaths && isHealthy(on) && !hasWholeMember(cluster, on)
+}
+
+/** The nodes whose hosts answer and have the database of a member. */
+export function survivorsOf(cluster: Cluster, observed: ObservedState): NodeName[] {
+  return reachedHosts(observed).flatMap(([name, on]) =>
+    on.files.has(`${clusterOn(cluster, name).paths.data}/member/snap`) ? [name] : [],
+  )
 }

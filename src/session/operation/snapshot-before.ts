@@ -1,3 +1,4 @@
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { usageError } from '#base/errors.ts'
@@ -98,4 +99,16 @@ export function namingUseBackup(emit: Emit, now: () => number = Date.now): Emit 
     const advice = 'to use a fresh backup on the hosts instead, press Ctrl-C and add --use-backup'
     emit({ type: 'note', message: `the snapshot needs about ${secondsText(leftMs)} more; ${advice}` })
   }
+}
+
+/** The snapshots that operations have saved on this controller. */
+export function savedOnController({
+  cluster,
+  state,
+}: Pick<Session, 'cluster' | 'state'>): { path: string; timeMs: number }[] {
+  const folder = state.snapshotFolder()
+  return readdirSync(folder).flatMap((name) => {
+    const timeMs = timeOfSnapshot(cluster, name)
+    return timeMs === undefined ? [] : [{ path: join(folder, name), timeMs }]
+  })
 }

@@ -49,6 +49,7 @@ export class EtcdProvider implements ClusterProvider {
   #storedLists: StoredLists = new Map()
   readonly #parsed = new WeakMap<HostReading, ObservedHost>()
   readonly certainToChange: boolean
+  readonly reusesReadings: boolean
   readonly #store: PkiStore | undefined
   /** The facts in `pki/` at the start of the run, which changes them. */
   readonly #recorded: { isFormed: boolean; left: readonly Left[] }
@@ -68,6 +69,8 @@ export class EtcdProvider implements ClusterProvider {
     this.#pki = pki
     // Without `pki/`, certificates must be issued.
     this.certainToChange = store === undefined || options.isCertain === true
+    // Clients wait for the first member of a restore.
+    this.reusesReadings = options.restores?.isOnHost === true
     this.#store = store
     this.#recorded = { isFormed: store?.records.formed !== undefined, left: store?.records.left ?? [] }
   }
@@ -78,7 +81,9 @@ export class EtcdProvider implements ClusterProvider {
     const probes = [hostProbe(this.#cluster, node, this.#before?.hosts.get(host)), etcdProbe(this.#cluster, node)]
     probes.push(...this.#moreProbes(host))
     // Until the hosts have shown a cluster, the run may have to bootstrap one.
-    if (when === 'before changes' && !this.#hasObservedCluster) return [...probes, peersProbe(this.#cluster, node)]
+    const isAlone = this.#options.restores?.isOnHost === true
+    if (when === 'before changes' && !this.#hasObservedCluster && !isAlone)
+      return [...probes, peersProbe(this.#cluster, node)]
     // The removal of a member is checked before every wave.
     const { joins, leaves } = this.#options
     const needsLinks = when !== 'during changes' || (joins ?? leaves) !== undefined
@@ -178,7 +183,7 @@ export class EtcdProvider implements ClusterProvider {
     const observed = withoutRemoved(this.#cluster, this.#options, all)
     const cluster = this.#options.clusterAt?.(this.#cluster, target) ?? this.#cluster
     const store = await this.#pki.open()
-    const facts = { cluster, store, freshToken: this.#freshToken, purpose }
+    const facts = { cluster, store, freshToken: restores?.prepared?.token ?? this.#freshToken, purpose }
     const { formation, isPkiCurrent } = await fittingFormation(this.#options, facts, observed)
     if (store !== undefined && purpose === 'apply') await caChange?.moveTo(store, target, emit)
     const due = store === undefined ? [] : this.#pki.due(store, observed, cluster)

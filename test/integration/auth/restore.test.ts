@@ -97,7 +97,7 @@ describe.each(cases(['3.6.18'], ['3.5.37', '3.7.5']))(
         await killAfter(
           { ...site, env: { ...site.env, ...outdated.env } },
           ['snapshot', 'restore', file('open')],
-          'restore the snapshot',
+          'move the new data',
         )
         // The hosts without data need the users that the first run has given to the other one.
         const lists = await onAll('ls /var/lib/etcd')

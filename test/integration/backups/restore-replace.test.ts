@@ -26,7 +26,7 @@ test('one command brings back 100 deleted keys from a backup', long, async () =>
   const replace = advised(plain, /--replace/)
   expect(replace).toEqual(['snapshot restore', '--replace', name])
   const loss =
-    /since \S+ \((less than a|\d+) minutes? ago\).*revision 8 with 21 keys to revision 5 with 120 keys; keys that are lost: 1, that get an older value: 1, that come back: 100/
+    /since \S+ \((less than a|\d+) minutes? ago\)[^]*revision 8 with 21 keys to revision 5 with 120 keys[^]*keys that are lost: 1, that get an older value: 1, that come back: 100/
   await expectRefused(hosts, () => site.run(replace), 3, loss)
 
   const before = await statesOf(hosts)

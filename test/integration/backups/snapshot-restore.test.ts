@@ -77,7 +77,7 @@ if (!isReleaseRun)
       const later = join(site.folder, 'later.db')
       await expectDone(site.run(['snapshot save', later]))
       await expectDone(site.run(['down', '--yes']))
-      await killAfter(site, ['snapshot', 'restore', file], 'restore the snapshot')
+      await killAfter(site, ['snapshot', 'restore', file], 'move the new data')
       await expectEnd(
         site.run('up'),
         3,

@@ -12,10 +12,10 @@ test('a survivor that is damaged before the resumed run does not replace its goo
   await loseHosts(lost)
   await untilLeaderless('node1')
   const command = [...recover, '--from', 'node1']
-  await site.run(command, { killAfter: 'source: node1' })
+  await site.run(command, { killAfter: '"change-end".*restore the snapshot' })
   await hostOutput('node1', `dd if=/dev/zero of=${database} bs=4096 seek=2 count=40 conv=notrunc`)
 
-  const refused = await expectEnd(site.run(command), 3, /an earlier copy of node1: revision \d+, 1 key/)
+  const refused = await expectEnd(site.run(command), 3, /has prepared on node1[^:]*: revision \d+, 1 key/)
   await expectDone(site.run([...advised(refused, /--from \S+\.db/), '--yes']))
   expect(await keysOn('node1')).toEqual(['kept'])
 })

@@ -65,10 +65,10 @@ test(
     await expectEnd(site.run(fromCopy), 1, /--skip-hash-check/)
     await expectEnd(site.run([...fromCopy, '--skip-hash-check']), 3, /compared all keys[^]*--yes/)
 
-    await killAfter(site, recover, 'restore the snapshot')
+    await killAfter(site, recover, 'move the new data')
     await hideHosts(['node3'])
     const died = await expectEnd(site.run(recover), 3, /node3 \S+ cannot be reached/)
-    await expectEnd(site.run(advised(died, /--gone node2,node3/)), 0, /RESTIC_PASSWORD[^]*clear the alarms/)
+    await expectEnd(site.run(advised(died, /--gone node2,node3/)), 0, /clear the alarms[^]*RESTIC_PASSWORD/)
     expect(nodesInFile(site)).toEqual(['node1'])
     expect(await hostOutput('node1', 'etcdctl alarm list && etcdctl put accepted yes')).toBe('OK\n')
     const { revision, keys } = await dataOn('node1')

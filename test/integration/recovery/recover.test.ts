@@ -44,12 +44,7 @@ test('one survivor forms a new cluster, and the dead hosts are stopped when they
     3,
     /found node1: revision 2, 1 key[^]*broken network[^]*recover --gone node2,node3/,
   )
-  await expectEnd(
-    site,
-    recover,
-    0,
-    /source: node1: revision 2, 1 key[^]*writes that node2, node3 acknowledged may be missing/,
-  )
+  await expectEnd(site, recover, 0, /source: node1: revision 2[^]*writes that node2, node3 acknowledged may be missing/)
   expect(await keysOn('node1')).toEqual(['kept'])
   expect(nodesInFile(site)).toEqual(['node1'])
   expect(await hostOutput('node1', 'stat -c %i /var/lib/etcd/member.2*/snap/db')).toBe(inode)

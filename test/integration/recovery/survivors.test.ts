@@ -46,9 +46,7 @@ if (!isReleaseRun)
       site.edit({ nodes: { ...site.inventory.nodes, node3: { address: labHost('node6').address } } })
       const command = ['recover', '--gone', dead.join(','), '--yes']
       const first = await site.run(command, { killAtStep: 'run' })
-      expect(notesOf(first), eventText(first)).toMatch(
-        /not used: node1: revision 2, 1 key\nsource: node2: revision \d, 2 keys/,
-      )
+      expect(notesOf(first), eventText(first)).toMatch(/not used: node1: revision 2\nsource: node2: revision \d\n/)
       await expectEnd(site, ['up'], 3, /recover is unfinished/)
       // The run was killed when it had renamed only the newer data.
       await hostOutput('node2', 'mv /var/lib/etcd/member /var/lib/etcd/member.2020-01-01T000000Z')

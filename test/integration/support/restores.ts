@@ -64,7 +64,7 @@ export async function restoreWithOutage(
   holdS: number,
 ): Promise<{ run: Run; outageS: number }> {
   let begunMs = 0
-  const run = await runHeld(site, words, '"wave".*restore the snapshot', async () => {
+  const run = await runHeld(site, words, '"wave".*move the new data', async () => {
     begunMs = Date.now()
     await sleep(1000 * holdS)
   })

@@ -2,12 +2,12 @@ import { crc32, gzipSync } from 'node:zlib'
 
 import { fileOf, storeIn } from '../model/database-file.ts'
 import { textOf } from '../model/files.ts'
-import type { Machine } from '../model/world.ts'
+import type { Data, Machine } from '../model/world.ts'
 import { ScriptFailure, type Call, type Models } from './call.ts'
 
 /** The scripts that read the file of a database. */
 export const readingDatabases: Models = {
-  'features/recovery/on-hosts/find-file.sh': ({ machine, args: [known = '', inode = ''] }) => {
+  'observe/data/find-file.sh': ({ machine, args: [known = '', inode = ''] }) => {
     const path = [known, ...(inode === '' ? [] : Object.keys(machine.renamed))].find(
       (each) => machine.files.has(each) && (inode === '' || inode === inodeOf(machine, each)),
     )
@@ -17,11 +17,7 @@ export const readingDatabases: Models = {
     const store = storeIn(unusedDatabase(call))
     return `${JSON.stringify({ hash: crc32(JSON.stringify(store)), revision: store.revision })}\n`
   },
-  'features/recovery/restore/read-database-start.sh': ({ machine, args: [path, length] }) => {
-    const file = bytesAt(machine, path)
-    return `${file.length}\n${file.toString('base64', 0, Number(length))}`
-  },
-  'features/recovery/restore/read-unused-database.sh': (call) =>
+  'snapshots/read-unused-database.sh': (call) =>
     call.machine.files.has(call.args[0] ?? '') ? unusedDatabase(call).toString('latin1') : '',
   'observe/data/read-ranges.sh': ({ machine, args: [path, ...numbers] }) => {
     const file = bytesAt(machine, path)
@@ -38,8 +34,16 @@ export const readingDatabases: Models = {
 /** Returns the content of a database, or of any other file. */
 export function bytesAt(machine: Machine, path = ''): Buffer {
   if (!machine.files.has(path)) throw new ScriptFailure(`${path}: No such file or directory`)
-  const data = dataAt(machine, path)
+  const data = dataAt(machine, path) ?? builtAt(machine, path)
   return data === undefined ? Buffer.from(textOf(machine, path), 'latin1') : fileOf(data)
+}
+
+type Built = Pick<Data, 'store' | 'format'> & { founding: Record<'cluster' | 'token' | 'peerUrl', string> }
+
+/** The result of build-data.sh, which the model keeps as JSON. */
+export function builtAt(machine: Machine, path: string): Built | undefined {
+  const isBuilt = path.endsWith('/prepared/snap/db') && machine.files.has(path)
+  return isBuilt ? (JSON.parse(textOf(machine, path)) as Built) : undefined
 }
 
 /** Takes etcd's lock on the database in the first argument. */

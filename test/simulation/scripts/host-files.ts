@@ -13,6 +13,8 @@ export const changingFiles: Models = {
   'steps/install-wrappers.sh': install,
   'rm -f -- "$1"': removeAll,
   'rm -rf -- "$1"': removeAll,
+  'rm -rf -- "$1" "$2" "$3" "${4:?}"/*': ({ machine, args: [env = '', key = '', next = '', state = ''] }) =>
+    remove(machine, env, key, next, ...entriesOf(machine, state).map((name) => `${state}/${name}`)),
   'rm -f -- "$@"': removeAll,
   'steps/discard-rollback-files.sh': removeAll,
   'cat -- "$1" 2>/dev/null || :': ({ machine, args }) => textOf(machine, args[0]),

@@ -2,12 +2,12 @@ import { sealed } from '../../unit/etcd/bbolt-file.ts'
 import { worldOf } from '../model/by-hand.ts'
 import { patched, storeIn } from '../model/database-file.ts'
 import { minorOf } from '../model/etcd.ts'
-import { contentOf, releaseOf, textOf } from '../model/files.ts'
+import { contentOf, releaseOf, remove, textOf, writeFile } from '../model/files.ts'
 import { foundingData } from '../model/new-cluster.ts'
-import { startUnit, writeData } from '../model/service.ts'
+import { startUnit, stopUnit, writeData } from '../model/service.ts'
 import { statusJson } from './ask-etcd.ts'
 import { linesOf, noAnswer, ScriptFailure, takeAccess, type Call, type Models } from './call.ts'
-import { bytesAt } from './databases.ts'
+import { builtAt, bytesAt } from './databases.ts'
 import { unitLines } from './read-host.ts'
 import { renameData } from './start-and-stop.ts'
 
@@ -34,7 +34,18 @@ export const restoring: Models = {
     if (!hasChecksum(file)) throw new ScriptFailure('test failed: its checksum is wrong', '', 65)
     return `tested snapshot.db: ${storeIn(file).keys.length} keys\n`
   },
-  'features/recovery/restore/restore-data.sh': restoreData,
+  'features/recovery/recover/stop-leaderless.sh': (call) =>
+    stopUnit(call, call.machine, call.args[0]?.replace('.service', '') ?? ''),
+  'features/recovery/prepare/build-data.sh': buildData,
+  'features/recovery/prepare/place-data.sh': placeData,
+  'features/recovery/prepare/patch-member.sh': (call) => {
+    const { machine, args } = call
+    const [path = '', ...patch] = args
+    const file = withPatch(call, bytesAt(machine, path), patch)
+    const built = builtAt(machine, path)
+    if (built !== undefined) writeFile(machine, path, JSON.stringify({ ...built, store: storeIn(file) }))
+    else machine.data &&= { ...machine.data, store: storeIn(file) }
+  },
   'systemctl start --no-block "$1.service"': (call) => startUnit(call, call.machine, call.args[0] ?? ''),
   'session/read-unit-state.sh': ({ machine, args: [unit = '', path, env] }) =>
     linesOf([
@@ -44,12 +55,10 @@ export const restoring: Models = {
     ]),
 }
 
-function restoreData(call: Call): void {
+function buildData(call: Call): void {
   const { machine, args } = call
-  const [directory = '', , , etcdutl = '', , , unproven, raise] = args.splice(0, 8)
+  const [folder = '', , etcdutl = '', , unproven, raise] = args.splice(0, 6)
   const [, cluster = '', token = '', peerUrl = '', source, ...sizes] = args
-  const folder = `${directory}/member.restoring`
-  renameData(call, directory)
   const given = fileAt(call, source || `${folder}/db`)
   const file = sizes.length === 0 ? given : withPatch(call, given, [`${folder}/users`, ...sizes])
   const release = releaseOf(machine, etcdutl)
@@ -57,7 +66,18 @@ function restoreData(call: Call): void {
   if (unproven === '' && !hasChecksum(file)) throw new ScriptFailure('Error: snapshot missing hash')
   const saved = storeIn(file)
   const store = { ...saved, revision: saved.revision + Number(raise) }
-  machine.data = foundingData({ cluster, token, peerUrl }, { store, format: `3.${minorOf(release)}` })
+  const format = `3.${minorOf(release)}`
+  writeFile(machine, `${folder}/snap/db`, JSON.stringify({ founding: { cluster, token, peerUrl }, store, format }))
+}
+
+function placeData(call: Call): void {
+  const { machine } = call
+  const [directory = '', , folder = ''] = call.args
+  const built = builtAt(machine, `${folder}/snap/db`)
+  if (built === undefined) throw new ScriptFailure(`${folder}: No such file or directory`)
+  renameData(call, directory)
+  remove(machine, folder)
+  machine.data = foundingData(built.founding, built)
   writeData(machine, directory)
 }
 

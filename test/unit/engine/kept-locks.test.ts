@@ -31,6 +31,20 @@ test('the parts of an operation share one lock on each host, and the stages stil
   ])
 })
 
+test.each([
+  ['directly', false, 'lock a,change a,release a'],
+  ['after another part', true, 'lock a,change a,read a,release a'],
+])('stages that follow other stages %s reuse their readings only in the first case', async (_, isApart, commands) => {
+  const { hosts, keptLocks, context, part } = operationOn(['a'])
+  const provider = { ...hosts.provider, certainToChange: true, reusesReadings: true }
+  await keptLocks.during(async () => {
+    await converge([renewing()], provider, context)
+    if (isApart) await part()
+    await converge([renewing()], provider, context)
+  })
+  expect(hosts.commands.join()).toBe(commands)
+})
+
 test('outside of an operation, no lock is kept', async () => {
   const { hosts, part } = operationOn(['a'])
   await part()

@@ -10,7 +10,7 @@ import { bytesContent } from '#desired/file.ts'
 import type { DesiredState } from '#desired/state.ts'
 import type { Connection, Host } from '#host/host.ts'
 import { desiredPassword, type LoginSources } from '#login/desired-password.ts'
-import { lendingPasswords } from '#login/lending-hosts.ts'
+import { passwordLender } from '#login/lending-hosts.ts'
 import { addToHistory } from '#login/password-history.ts'
 import { declaredPassword } from '#login/passwords.ts'
 import type { ObservedFile, ObservedState } from '#observe/state.ts'
@@ -111,7 +111,9 @@ test.each([
       return `#@ login ${text.startsWith('ed_loan=') ? 'accepted' : kind}\n`
     }
     const connections = new Map([['node1', connection(undefined, answer, log)]])
-    const lending = lendingPasswords({ cluster: of, connections, reveal: revealing(declared), signal }).get('node1')
+    const lending = passwordLender({ cluster: of, connections, reveal: revealing(declared), signal })(
+      connections.get('node1')!,
+    )
     const on = lending?.kind === 'connected' ? lending.host : expect.fail()
     const { blocks } = await on.run([{ text: 'change' }, { text: 'probe' }], { what: 'probe', signal, timeoutMs: 1000 })
     expect(log).toEqual(commands)

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 
-import { checkQuota } from '#features/recovery/restore/snapshot-fits.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { ObservedHost, ObservedState } from '#observe/state.ts'
+import { checkQuota } from '#preflight/data/snapshot-fits.ts'
 import { quotaProblems } from '#preflight/quota.ts'
 import { EtcdProvider } from '#session/stages/etcd-provider.ts'
 import { ownChange, presentFiles } from '#session/stages/scope.ts'

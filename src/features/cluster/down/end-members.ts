@@ -10,13 +10,14 @@ interface Ending {
   moreProblems?: ((observed: ObservedState) => Problem[]) | undefined
   /** A restore ends the members, and still needs their binaries and the secrets of features. */
   isRestoring?: boolean
+  keepsUnitOn?: readonly string[]
 }
 
 /** Removes the members of the cluster with this ID from the hosts of the session, and renames their data. */
 export async function endMembers(
   session: Session,
   clusterId: string,
-  { moreProblems = () => [], isRestoring = false }: Ending = {},
+  { moreProblems = () => [], isRestoring = false, keepsUnitOn = [] }: Ending = {},
 ): Promise<ObservedState> {
   const { default: playbook } = await import('../../../../playbooks/down.ts')
   const stages = playbook({ purge: false }).stages.map((stage) => ({ ...stage, name: 'the old cluster is removed' }))
@@ -24,6 +25,7 @@ export async function endMembers(
     clusterId,
     keepsBinaries: isRestoring,
     keepsSecrets: isRestoring,
+    keepsUnitOn,
     ...(isRestoring && { ifLost }),
   })
   const check = (now: ObservedState): Problem[] => [...checkClusterId(now, clusterId), ...moreProblems(now)]

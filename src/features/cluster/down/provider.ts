@@ -1,7 +1,7 @@
 import { suggest } from '#base/suggest.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { mayBeLost } from '#observe/member-state.ts'
-import { hostProbe } from '#observe/probe/host.ts'
+import { hostProbe, etcdProbe } from '#observe/probe/host.ts'
 import { reachedHosts } from '#observe/state.ts'
 import { checkHostIsOurs } from '#preflight/data/foreign.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
@@ -14,6 +14,7 @@ interface Removal {
   clusterId?: string | undefined
   keepsBinaries?: boolean
   keepsSecrets?: boolean
+  keepsUnitOn?: readonly string[]
   /** The advice for a host that does not answer. */
   ifLost?: (name: string) => string[]
 }
@@ -24,11 +25,17 @@ interface Removal {
  */
 export function downProvider(
   cluster: Cluster,
-  { without = new Set(), clusterId, keepsBinaries = false, keepsSecrets = false, ifLost = waysOfDown }: Removal = {},
+  { without = new Set(), clusterId, ifLost = waysOfDown, ...kept }: Removal = {},
 ): HostsProvider {
   return {
     ...hostsProvider(cluster, undefined),
-    probes: (host) => cluster.nodes.filter(({ name }) => name === host).map((node) => hostProbe(cluster, node)),
+    probes: (host, when) => {
+      // A restore continues with the last reading, in which the member is stopped and the probe of etcd is quick.
+      const isLast = when === 'during changes' && kept.keepsUnitOn?.includes(host) === true
+      return cluster.nodes
+        .filter(({ name }) => name === host)
+        .flatMap((node) => [hostProbe(cluster, node), ...(isLast ? [etcdProbe(cluster, node)] : [])])
+    },
     check(observed) {
       const unreachable = cluster.nodes.flatMap((node) => {
         const isLost = without.has(node.name)
@@ -46,7 +53,7 @@ export function downProvider(
       return [...unreachable, ...foreign]
     },
     guard: () => undefined,
-    prepare: () => Promise.resolve({ cluster, keepsBinaries, keepsSecrets }),
+    prepare: () => Promise.resolve({ cluster, ...kept }),
   }
 }
 

@@ -10,7 +10,7 @@ import { otherOwnerOf, formerConfigOf } from '#observe/foreign/ownership.ts'
 import { portInHex } from '#observe/network/peer-connections.ts'
 import { reachedHosts, type ReachedHost } from '#observe/state.ts'
 import { ownWrappers } from '#observe/wrappers.ts'
-import { changeEach, memberFolders, stopped, without } from '#steps/host-change.ts'
+import { changeEach, memberFolders, stopped, without, type HostChange } from '#steps/host-change.ts'
 import { loginRemoval } from '#steps/login/root-login.ts'
 import { runs } from '#steps/stop.ts'
 
@@ -67,8 +67,9 @@ export function archiveData({ purge }: { purge: boolean }): HostsStep {
 export const removeFiles: HostsStep = {
   name: 'files',
   reservedFor: 'down',
-  next: ({ cluster, keepsBinaries = false, keepsSecrets = false }, observed) =>
-    changeEach(observed, (on) => {
+  next: ({ cluster, keepsBinaries = false, keepsSecrets = false, keepsUnitOn = [] }, observed) =>
+    changeEach(observed, (on, host) => {
+      if (keepsUnitOn.includes(host)) return forgetCluster(cluster, on)
       const login = keepsSecrets ? undefined : loginRemoval(cluster, on)
       if (login !== undefined) return login
       const areOwn = areOwnBinaries(cluster, on)
@@ -99,6 +100,20 @@ export const removeFiles: HostsStep = {
         after: (now) => ({ formed: undefined, files: without(now, left) }),
       }
     }),
+}
+
+/** Removes only what belongs to one cluster ID. The state directory stays, as it shows who has made the other files. */
+function forgetCluster(cluster: Cluster, on: ReachedHost): HostChange | undefined {
+  const { env, tokenKey, nextDir, stateDir, formed, wasReady } = layoutOf(cluster)
+  const left = [env, formed, wasReady].filter((path) => on.files.has(path))
+  if (left.length === 0) return undefined
+  return {
+    what: 'remove the settings',
+    why: `files of the removed cluster: ${left.join(', ')}`,
+    script: { text: 'rm -rf -- "$1" "$2" "$3" "${4:?}"/*', args: [env, tokenKey, nextDir, stateDir] },
+    timeoutMs: 60_000,
+    after: (now) => ({ formed: undefined, files: without(now, left) }),
+  }
 }
 
 /**

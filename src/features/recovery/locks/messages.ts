@@ -1,11 +1,13 @@
+import { refusedError, type DeployError } from '#base/errors.ts'
 import type { Emit } from '#engine/events.ts'
-import type { Lock } from '#etcd/snapshot/locks.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { ClientReading } from '#observe/clients/parse.ts'
 import { addressesHit } from '#session/clients/cut.ts'
 import { clientsText } from '#session/clients/text.ts'
-import { cleanLine } from '#ui/text.ts'
-import { countText } from '#ui/units.ts'
+import { namesText } from '#ui/key-names.ts'
+import type { LockDecision } from './decide.ts'
+import type { PatroniAtRisk } from './patroni.ts'
+import { vaultWarning } from './vault.ts'
 
 export type Message = Extract<Parameters<Emit>[0], { type: 'note' | 'warning' }>
 
@@ -16,12 +18,31 @@ export const allComeBack: Message = {
   next: ['stop the clients until the locks have expired'],
 }
 
-/** Says what becomes of the locks in the data. */
-export function storedLockMessages(
-  leftOut: readonly string[],
-  current: readonly Lock[],
-  { hasPresent, hasTime }: { hasPresent: boolean; hasTime: boolean },
-): Message[] {
+/** The notes and warnings of a decision, without those that `before` has had. */
+export function lockMessages(decision: LockDecision, before?: LockDecision): Message[] {
+  const printed = new Set(before && lockMessages(before).map(({ message }) => message))
+  const { facts, keepsAll, patroniScopes, recorded } = decision
+  const { unread, present, isServing } = facts
+  const wereLost = new Set(before?.lost)
+  const lost = withoutHeartbeats(decision.lost).filter((key) => !wereLost.has(key))
+  const patroni = `Patroni keeps its state in ${namesText(patroniScopes)}`
+  const all: (Message | false)[] = [
+    unread !== undefined &&
+      !isServing && { type: 'warning', code: unread.code, host: unread.host, message: unread.message },
+    ...(keepsAll ? [allComeBack] : storedLockMessages(decision)),
+    lost.length > 0 && lostLocksWarning(lost.toSorted()),
+    facts.stored !== undefined && present?.isComplete === false && locksUnknown,
+    facts.clients,
+    patroniScopes.length > 0 && patroniWarning(patroni, isServing || present !== undefined),
+    recorded.vaultWaitS !== undefined && vaultWarning(recorded.vaultWaitS),
+  ]
+  return all.filter((each) => each !== false).filter(({ message }) => !printed.has(message))
+}
+
+function storedLockMessages({ facts, current, ...decision }: LockDecision): Message[] {
+  const leftOut = withoutHeartbeats(decision.leftOut)
+  const hasPresent = (facts.present ?? facts.earlier.locks) !== undefined
+  const hasTime = facts.timeMs !== undefined
   const unread = `the present cluster cannot be read, and the data ${hasTime ? 'is' : 'may be'} older than their TTL`
   const [whyNot, why] = hasPresent
     ? ['they were released or changed since', 'the present cluster still has them']
@@ -36,7 +57,15 @@ export function storedLockMessages(
   return [...(leftOut.length > 0 ? [dropped] : []), ...(current.length > 0 ? [{ type: 'note', message } as const] : [])]
 }
 
-export function lostLocksWarning(keys: readonly string[]): Message {
+export function furtherLeftOut(keys: readonly string[], hasPresent: boolean): Message {
+  const why = hasPresent
+    ? 'they have changed before the old cluster stopped'
+    : 'the data has become older than their TTL'
+  const message = `further locks are left out, because ${why}: ${namesText(keys)}`
+  return { type: 'warning', code: 'locks-left-out', message }
+}
+
+function lostLocksWarning(keys: readonly string[]): Message {
   return {
     type: 'warning',
     code: 'locks-lost',
@@ -45,10 +74,46 @@ export function lostLocksWarning(keys: readonly string[]): Message {
   }
 }
 
-export const locksUnknown: Message = {
+const locksUnknown: Message = {
   type: 'warning',
   code: 'locks-lost',
   message: 'not all present leases could be read, so the data may lack further locks that are held now',
+}
+
+/** Without etcd, Patroni cannot be paused, and has demoted its primary already. */
+export function patroniWarning(finding: string, isServing: boolean): Message {
+  const message = `${finding}; older state can make it promote a replica that lags`
+  const next = [...(isServing ? stepsBefore : ['before the restore, stop every Patroni']), ...stepsAfter]
+  return { type: 'warning', code: 'patroni-data', message, next }
+}
+
+export function patroniRefusal(atRisk: readonly PatroniAtRisk[], hasPresent: boolean): DeployError {
+  const scopes = namesText(atRisk.map(({ scope }) => scope))
+  const finding = hasPresent
+    ? `Patroni is running in ${scopes}, and its leader would lose its lock`
+    : `the present keys cannot be read, so Patroni may be running in ${scopes}, and its leader may lose its lock`
+  const message = `${finding}: a replica can then take over, and PostgreSQL loses committed rows`
+  const again = hasPresent
+    ? ['then run the same command again', 'to accept the risk instead, add --allow-running-patroni']
+    : ['then run the same command again with --allow-running-patroni']
+  return refusedError({ code: 'patroni-running', message, next: [...stepsBefore, ...again] })
+}
+
+const stepsBefore = [
+  'before the restore, run: patronictl pause --wait',
+  'then stop every Patroni; PostgreSQL keeps running',
+]
+
+const stepsAfter = [
+  'after the restore, start the Patroni of the last primary first, and the others once it leads',
+  'then check patronictl show-config, which has the restored settings; if it has pause, run: patronictl resume',
+]
+
+export const patroniRestored: Message = {
+  type: 'warning',
+  code: 'patroni-data',
+  message: 'Patroni has the restored state',
+  next: stepsAfter,
 }
 
 /** `reading` is undefined if no member runs. */
@@ -67,30 +132,6 @@ export function clientsMessage(cluster: Cluster, reading?: ClientReading): Messa
 }
 
 /** kube-apiserver writes these keys again by itself, so they need no warning. */
-export function withoutHeartbeats(keys: readonly string[]): string[] {
+function withoutHeartbeats(keys: readonly string[]): string[] {
   return keys.filter((key) => !key.includes('/masterleases/'))
-}
-
-const maxNames = 10
-const maxPrefixes = 5
-
-/** Of a long list, names only the keys that look like a lock, and counts the others by their prefix. */
-export function namesText(keys: readonly string[]): string {
-  const { locks = [], others = [] } = Object.groupBy(keys, (key) =>
-    /leader|lock|elect/i.test(key) ? 'locks' : 'others',
-  )
-  if (keys.length <= maxNames) return [...locks, ...others].map(keyText).join(', ')
-  const groups = Map.groupBy([...locks.slice(maxNames), ...others], (key) => /^\/?[^/]+\//.exec(key)?.[0] ?? '')
-  const largest = [...groups]
-    .filter(([prefix]) => prefix !== '')
-    .toSorted(([, a], [, b]) => b.length - a.length)
-    .slice(0, maxPrefixes)
-  const named = locks.slice(0, maxNames)
-  const rest = largest.reduce((left, [, group]) => left - group.length, keys.length - named.length)
-  const counts = largest.map(([prefix, group]) => `${countText(group.length, 'key')} in ${keyText(prefix)}`)
-  return [...named.map(keyText), ...counts, ...(rest > 0 ? [countText(rest, 'other key')] : [])].join(', ')
-}
-
-function keyText(key: string): string {
-  return cleanLine(Buffer.from(key, 'latin1').toString(), 100)
 }

@@ -42,21 +42,6 @@ export function patroniAtRisk(present: ReadonlyMap<string, Lock>, kept: readonly
   })
 }
 
-export const stepsBefore = [
-  'before the restore, run: patronictl pause --wait',
-  'then stop every Patroni; PostgreSQL keeps running',
-]
-
-export const stepsAfter = [
-  'after the restore, start the Patroni of the last primary first, and the others once it leads',
-  'then check patronictl show-config, which has the restored settings; if it has pause, run: patronictl resume',
-]
-
-/** Without etcd, Patroni cannot be paused, and has demoted its primary already. */
-export function patroniSteps(isServing: boolean): string[] {
-  return [...(isServing ? stepsBefore : ['before the restore, stop every Patroni']), ...stepsAfter]
-}
-
 const settings = z.object({ pause: z.boolean().optional(), ttl: z.coerce.number().positive().optional() })
 
 function settingsIn(text = '{}'): z.infer<typeof settings> {

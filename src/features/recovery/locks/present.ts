@@ -5,11 +5,11 @@ import { maxLockTtlS, type Lock } from '#etcd/snapshot/locks.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import { isLeader, isLeaderless } from '#observe/members.ts'
 import { reachedHosts } from '#observe/state.ts'
+import { keyBytes, inParallel, listLockedKeys, readKeys, type KeyReader } from '#session/kv/leased-keys.ts'
 import { openKv } from '#session/kv/open.ts'
 import type { Session } from '#session/session.ts'
 import type { Situation } from '../restore/situation.ts'
-import { queueOf } from './decide.ts'
-import { bytesOf, inParallel, listLockedKeys, readKeys, type KeyReader } from './leased-keys.ts'
+import { queueOf } from './current.ts'
 import { patroniKeys } from './patroni.ts'
 import type { StoredLocks } from './stored.ts'
 
@@ -27,12 +27,12 @@ export interface Present {
 
 /**
  * Reads all locks, the keys of `stored`, and the settings of Patroni. Returns undefined if no member serves. A
- * member without a leader does not count, as its data may be outdated.
+ * member without a leader does not count, as its data may be outdated. Lists no leases if `earlier` is incomplete.
  */
 export async function readPresent(
   { session, observed, clusterId }: Situation,
   stored: StoredLocks,
-  earlier: Present | undefined,
+  earlier: Pick<Present, 'ttls' | 'isComplete'> | undefined,
 ): Promise<Present | undefined> {
   const readFrom = async (name: string, status: EndpointStatus | undefined): Promise<Present> => {
     const kv = await openKv(session, name)
@@ -60,7 +60,7 @@ async function presentIn(
   session: Session,
   reader: KeyReader,
   { locks: stored, allTtls }: StoredLocks,
-  earlier: Present | undefined,
+  earlier: Pick<Present, 'ttls' | 'isComplete'> | undefined,
 ): Promise<Present> {
   const { kv } = reader
   const ttls = new Map(earlier?.ttls)
@@ -69,7 +69,7 @@ async function presentIn(
   const read = (names: readonly string[]): Promise<Lock[]> => readKeys(reader, names)
   const list = async (prefixes: readonly string[]): Promise<string[]> => {
     const listing = { keysOnly: true, limit: maxKeysInPrefix } as const
-    const lists = await inParallel(new Set(prefixes), (prefix) => kv.range(prefixRange(bytesOf(prefix)), listing))
+    const lists = await inParallel(new Set(prefixes), (prefix) => kv.range(prefixRange(keyBytes(prefix)), listing))
     return lists.flatMap(({ kvs }) => kvs.map(({ key }) => key.toString('latin1')))
   }
   const created = new Map(stored.map(({ key, createRevision }) => [key, createRevision]))

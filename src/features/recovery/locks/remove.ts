@@ -1,27 +1,50 @@
-import { existsSync } from 'node:fs'
+import { isDeepStrictEqual } from 'node:util'
 
 import { DeployError } from '#base/errors.ts'
 import { writeRecord, type Intent } from '#engine/intent.ts'
 import type { Problem } from '#engine/problem.ts'
-import { combinePatches, type DatabasePatch } from '#etcd/snapshot/bbolt-patch.ts'
-import { changesAfter, removalPatch, storedRevision, type Lock } from '#etcd/snapshot/locks.ts'
-import { readSnapshot } from '#features/past/api.ts'
-import type { NodeName } from '#inventory/model.ts'
+import { changesAfter, storedRevision, type Lock, type Removal } from '#etcd/snapshot/locks.ts'
+import { findFile, databasesOn, readPages, type HostFile } from '#observe/data/host-file.ts'
 import { unlessFailing, type PageReader } from '#observe/data/read-pages.ts'
 import { contextOf, type Session } from '#session/session.ts'
 import { withLocks } from '#session/with-locks.ts'
-import { findSource } from '../on-hosts/find-source.ts'
-import { findFile, type HostFile } from '../on-hosts/host-file.ts'
+import { namesText } from '#ui/key-names.ts'
+import { sourceOf } from '../on-hosts/find-source.ts'
+import type { Planning } from '../plan.ts'
 import { namesOf } from '../restore/members.ts'
 import { restorationOf, type Restoration } from '../restore/recorded.ts'
 import type { Leave } from '../restore/run.ts'
-import { patchOnHost, restoredDatabase } from '../users/patch.ts'
-import { databasesOn, readPages, type Place } from '../users/read.ts'
-import { ageOf, currentLocks, hasSameHolder, keysWithout, queueOf, recordedLocks, removalOf, toBits } from './decide.ts'
-import { namesText } from './messages.ts'
-import type { ReadLocks } from './stored.ts'
+import {
+  ageOf,
+  currentLocks,
+  hasSameHolder,
+  keysWithout,
+  queueOf,
+  recordedLocks,
+  removalOf,
+  toBits,
+  type RecordedLocks,
+} from './current.ts'
+import { furtherLeftOut } from './messages.ts'
+import { readPresent } from './present.ts'
+import type { ReadLocks, StoredLocks } from './stored.ts'
 
-// The data is patched before a member has run with it, so no client ever sees an old lock or lease.
+/**
+ * Large data takes long to prepare. Another look at the serving cluster leaves only its last writes for `withFinalLocks`.
+ * Returns the changes to the record.
+ */
+export async function withLaterLocks(planning: Planning, recorded: Restoration): Promise<Pick<Restoration, 'locks'>> {
+  const { session, readLocks } = planning
+  const { locks, onHost } = recorded
+  if (onHost === undefined || locks?.presentAt === undefined || locks.current === '0') return {}
+  const stored = await readLocks(await sourceOf(session, recorded))
+  const before = { ...stored, locks: recordedLocks(stored, locks) }
+  const present = await readPresent(planning, before, { ttls: new Map(), isComplete: false })
+  if (present === undefined) return {}
+  const current = currentLocks(before, { present: [...present.keys.values()], ageMs: undefined })
+  if (current.length < before.locks.length) session.emit(furtherLeftOut(keysWithout(before.locks, current), true))
+  return { locks: { current: toBits(stored, current), presentAt: present.revision } }
+}
 
 /**
  * Checks the current locks once more after the end of the old cluster, which may have been hours ago if this run resumes.
@@ -52,60 +75,26 @@ export async function withFinalLocks(
   const args = { ...operation.args, locks: { ...locks, ...bits } }
   const final = { ...intent, operation: { ...operation, args } }
   await withLocks(session, (locked) => writeRecord(final, contextOf(locked)))
-  const why =
-    presentAt === undefined
-      ? 'the data has become older than their TTL'
-      : 'they have changed before the old cluster stopped'
-  session.emit({
-    type: 'warning',
-    code: 'locks-left-out',
-    message: `further locks are left out, because ${why}: ${namesText(keysWithout(before, checked))}`,
-  })
+  session.emit(furtherLeftOut(keysWithout(before, checked), presentAt !== undefined))
   return final
 }
 
-/** For a snapshot that every member gets. The result includes the patch `earlier`. */
-export async function locksForAll(
-  session: Session,
-  recorded: Restoration,
-  readLocks: ReadLocks,
-  { file, patch: earlier }: { file: string; patch: DatabasePatch | undefined },
-): Promise<DatabasePatch | undefined> {
+/** What the data must lose. With `before`, only the locks that have changed since that decision are left. */
+export async function locksToRemove(
+  { locks, rescued, raise = 0 }: Restoration,
+  read: () => Promise<StoredLocks>,
+  before?: RecordedLocks,
+): Promise<Removal | undefined> {
   // Rescued data is that of the new cluster, which has never had the old locks.
-  if (recorded.locks === undefined || recorded.rescued !== undefined) return earlier
-  const stored = await readLocks({ file })
-  const removal = removalOf(stored, recorded.locks, recorded.raise ?? 0)
-  return readPages(session, { file }, (read, sizeBytes) =>
-    combinePatches(earlier, { read, sizeBytes }, (...patched) => removalPatch(...patched, removal)),
-  )
-}
-
-/** For the restored database of the first member, which sends it to the others. */
-export async function locksForFirst(
-  session: Session,
-  recorded: Restoration,
-  readLocks: ReadLocks,
-  host: NodeName,
-): Promise<void> {
-  if (recorded.locks === undefined) return
-  const stored = await readLocks(await sourceOf(session, recorded))
-  const removal = removalOf(stored, recorded.locks, recorded.raise ?? 0)
-  const database = await restoredDatabase(session, host)
-  const patch = await readPages(session, database, (...pages) => removalPatch(...pages, removal))
-  const about = { what: 'delete the locks in the restored data', why: 'their holders must notice the restore' }
-  if (patch !== undefined) await patchOnHost(session, database, patch, about)
-}
-
-/** Prefers the file on the controller, which is faster to read. */
-async function sourceOf(session: Session, recorded: Restoration): Promise<Place> {
-  const { onHost, source: { file = '', sha256 } = {} } = recorded
-  if (onHost === undefined || (existsSync(file) && (await isUnchanged(session, file, sha256)))) return { file }
-  return findSource(session, onHost, recorded)
-}
-
-async function isUnchanged(session: Session, file: string, sha256: string | undefined): Promise<boolean> {
-  const found = await unlessFailing(session, readSnapshot(session, file, { skipHashCheck: true }))
-  return found !== undefined && found.sha256 === sha256
+  if (locks === undefined || rescued !== undefined || isDeepStrictEqual(locks, before)) return undefined
+  const stored = await read()
+  if (before === undefined) return removalOf(stored, locks, raise)
+  // Their new leases stay, and expire without keys.
+  return {
+    keys: keysWithout(recordedLocks(stored, before), recordedLocks(stored, locks)),
+    leases: new Set(),
+    moves: [],
+  }
 }
 
 /** Compares the locks with the last writes of the old cluster. Returns undefined if no database shows these writes. */

@@ -9,11 +9,10 @@ import { locksInFile } from '#etcd/snapshot/continued-file.ts'
 import { lockOf, shortOf, storedRevision, storedTtls, type Lock } from '#etcd/snapshot/locks.ts'
 import { leasedKeysOnHost } from '#features/backups/api.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { readPages, type HostFile, type Place } from '#observe/data/host-file.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import type { Session } from '#session/session.ts'
 import { downloadFile } from '#transfer/download.ts'
-import type { HostFile } from '../on-hosts/host-file.ts'
-import { readPages, type Place } from '../users/read.ts'
 
 /** The short leases of some data with their TTLs, and their keys in a fixed order. */
 export interface StoredLocks {
@@ -22,6 +21,8 @@ export interface StoredLocks {
   /** Also of the long leases. */
   allTtls?: ReadonlyMap<bigint, number>
 }
+
+export const noLocks: StoredLocks = { ttls: new Map(), locks: [] }
 
 export type ReadLocks = (place: Place) => Promise<StoredLocks>
 

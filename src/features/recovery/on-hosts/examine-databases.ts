@@ -9,10 +9,10 @@ import { task, type OnProgress } from '#engine/task.ts'
 import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
 import { hashDatabase } from '#features/backups/api.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { findFile, type HostFile } from '#observe/data/host-file.ts'
+import { readFacts } from '#observe/data/stored-facts.ts'
 import type { Session } from '#session/session.ts'
 import type { HostData } from '../restore/data.ts'
-import { findFile, type HostFile } from './host-file.ts'
-import { readFacts } from './read-facts.ts'
 
 export type Examined =
   | {

@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs'
 
 import { refusedError, type DeployError } from '#base/errors.ts'
+import { readSnapshot } from '#features/past/api.ts'
+import { findFile, type HostFile, type Place } from '#observe/data/host-file.ts'
+import { unlessFailing } from '#observe/data/read-pages.ts'
 import type { Session } from '#session/session.ts'
 import { startOver, type Restoration } from '../restore/recorded.ts'
-import { findFile, type HostFile } from './host-file.ts'
 import { uploadTo } from './upload.ts'
 
 /** Returns the source at its present path. A lost upload is repeated. */
@@ -14,6 +16,14 @@ export async function findSource(session: Session, onHost: HostFile, { source }:
   if (file === undefined || sha256 === undefined || !existsSync(file))
     throw sourceIsMissing(onHost, session.cluster.nodes.length > 1)
   return uploadTo(session, onHost.host, { file, sha256, sizeBytes: onHost.sizeBytes })
+}
+
+/** Where to read the source. Prefers the file on the controller, which is faster. */
+export async function sourceOf(session: Session, recorded: Restoration): Promise<Place> {
+  const { onHost, source: { file = '', sha256 } = {} } = recorded
+  if (onHost === undefined) return { file }
+  const local = existsSync(file) && (await unlessFailing(session, readSnapshot(session, file, { skipHashCheck: true })))
+  return local && local.sha256 === sha256 ? { file } : findSource(session, onHost, recorded)
 }
 
 function sourceIsMissing({ host, path }: HostFile, hasOtherHosts: boolean): DeployError {

@@ -11,14 +11,14 @@ import { awaitMembers, joinOrder, joinOthers, removeLost } from './other-members
 /**
  * Restores one member, starts it as a cluster of one, and lets the others join. etcd then moves the data itself. Once
  * that member may have served, nothing is restored again. Returns the users if this run has decided them.
- * `ended` is the state of the hosts if this run has just ended the old cluster.
+ * `known` is the state of the hosts, if this run has just read it.
  */
 export async function formThroughFirst(
   forming: Forming,
-  ended: ObservedState | undefined,
+  known: ObservedState | undefined,
 ): Promise<RestoredUsers | undefined> {
   const { session, running } = forming
-  const observed = ended ?? (await observeHosts(session))
+  const observed = known ?? (await observeHosts(session))
   const store = await session.state.openPki()
   const isRestored = mayHaveServed(restorationOf(running.intent.operation), store, observed)
   const users = isRestored ? undefined : await restoreFirst(forming)

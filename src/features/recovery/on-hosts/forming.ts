@@ -1,13 +1,14 @@
 import { timeForSize } from '#base/time-for-size.ts'
 import type { EtcdStage, EtcdStep } from '#desired/state.ts'
 import type { NodeName } from '#inventory/model.ts'
+import type { HostFile } from '#observe/data/host-file.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
 import { runStages, type Running } from '#session/stages/run-stages.ts'
 import { ownChange } from '#session/stages/scope.ts'
 import type { ReadLocks } from '../locks/stored.ts'
-import type { HostFile } from './host-file.ts'
+import type { Prepared } from '../prepare/ahead.ts'
 
 /** What all parts of a restore through one member need. */
 export interface Forming {
@@ -17,6 +18,7 @@ export interface Forming {
   /** Its host has the first member. */
   source: HostFile
   readLocks: ReadLocks
+  prepared: Prepared | undefined
 }
 
 /**

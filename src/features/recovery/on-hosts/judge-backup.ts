@@ -8,12 +8,12 @@ import { task } from '#engine/task.ts'
 import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
 import { testBeforeRestore } from '#features/backups/api.ts'
 import { pathOf, type BackupJson } from '#features/past/api.ts'
+import type { HostFile } from '#observe/data/host-file.ts'
+import { readFacts } from '#observe/data/stored-facts.ts'
+import { isRead } from '#preflight/data/snapshot-fits.ts'
 import type { Session } from '#session/session.ts'
 import type { HostData } from '../restore/data.ts'
-import { isRead } from '../restore/snapshot-fits.ts'
 import { testStrictly } from '../restore/test-file.ts'
-import type { HostFile } from './host-file.ts'
-import { readFacts } from './read-facts.ts'
 
 /** Proves on its host that a backup is intact, by a test unless one has restored it before. */
 export async function judgeBackup(session: Session, backup: BackupJson): Promise<HostData> {

@@ -4,9 +4,9 @@ import { basename, join } from 'node:path'
 import { DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { hostOf } from '#engine/observe.ts'
+import { findFile, type HostFile } from '#observe/data/host-file.ts'
 import type { Session } from '#session/session.ts'
 import { downloadFile } from '#transfer/download.ts'
-import { findFile, type HostFile } from './host-file.ts'
 
 /** A file of a host that the controller fetches once the new cluster is complete. */
 export interface Copy {

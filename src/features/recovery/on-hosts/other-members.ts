@@ -13,12 +13,10 @@ import { hasLostData } from '#observe/member-state.ts'
 import { isHealthy, memberList, memberOfNode } from '#observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { isHalfJoined } from '#preflight/members/partial-join.ts'
-import { withLocks } from '#session/with-locks.ts'
-import { hostChange } from '#steps/host-change.ts'
 import { runs } from '#steps/stop.ts'
 import { namesOf } from '../restore/members.ts'
 import { restorationOf } from '../restore/recorded.ts'
-import { changeHosts, throwAll } from '../restore/stop-members.ts'
+import { startMembers } from '../restore/stop-members.ts'
 import { among, runAmong, type Forming } from './forming.ts'
 
 /**
@@ -60,16 +58,14 @@ export function joinOrder(cluster: Cluster, observed: ObservedState): JoinOrder 
 export async function awaitMembers(forming: Forming, before: ObservedState): Promise<ObservedState> {
   const session = among(forming, namesOf(forming.session.cluster.nodes))
   const { cluster, signal } = session
-  const script = { text: 'systemctl start --no-block "$1.service"', args: [cluster.service.name] }
-  const start = { what: 'start the member', why: 'it does not run', script, timeoutMs: 60_000, after: () => ({}) }
   const starts = reachedHosts(before)
     .filter(
       ([name, on]) =>
         on.files.has(layoutOf(cluster).wasReady) && hasWholeMember(clusterOn(cluster, name), on) && !runs(on),
     )
     .filter(([, on]) => on.apart === undefined)
-    .map(([name]) => hostChange(name, start))
-  if (starts.length > 0) await withLocks(session, async (locked) => throwAll(await changeHosts(locked, starts, 1)))
+    .map(([name]) => name)
+  if (starts.length > 0) await startMembers(session, starts)
   const untilMs = performance.now() + Math.max(...cluster.nodes.map(({ timeouts }) => timeouts.startMs))
   for (let observed = before; ; observed = await observeHosts(session)) {
     const hosts = reachedHosts(observed).map(([, on]) => on)

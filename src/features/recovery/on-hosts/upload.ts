@@ -1,5 +1,6 @@
 import { DeployError } from '#base/errors.ts'
 import { shellFile } from '#base/shell-file.ts'
+import { AnotherRun } from '#engine/locks.ts'
 import { hostOf } from '#engine/observe.ts'
 import { runScript } from '#engine/run-script.ts'
 import { scriptFailure } from '#engine/script-failure.ts'
@@ -7,35 +8,36 @@ import type { SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import type { Script } from '#host/host.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import type { HostFile } from '#observe/data/host-file.ts'
 import type { Session } from '#session/session.ts'
 import { withLocks } from '#session/with-locks.ts'
 import { uploadSnapshot, type LocalSnapshot } from '#transfer/upload.ts'
-import type { HostFile } from './host-file.ts'
 
-/**
- * Uploads a file to the host of the first member, for its test and its restore. Removes it again if `accept` throws,
- * but not after an interruption: the next run uses what has arrived.
- */
-export async function uploadOnce(
+/** Uploads a file to the host of the first member, for its test and its restore. */
+export function withUploaded<T>(
   session: Session,
   snapshot: SnapshotToRestore,
-  accept: (onHost: HostFile) => Promise<void>,
-): Promise<HostFile> {
+  use: (onHost: HostFile) => Promise<T>,
+): Promise<T> {
   const host = session.cluster.nodes[0]?.name ?? ''
-  try {
-    const onHost = await uploadTo(session, host, snapshot)
+  const work = uploadTo(session, host, snapshot).then(async (onHost) => {
     // With its checksum at the end, the copy of a member's own file is an ordinary snapshot, which the test needs.
     if (!snapshot.isProven)
       await change(session, host, 'add the checksum', {
         text: 'printf %s "$2" | base64 -d >>"$1"',
         args: [onHost.path, Buffer.from(snapshot.sha256, 'hex').toString('base64')],
       })
-    await accept(onHost)
-    return onHost
-  } catch (error) {
-    if (!session.signal.aborted) await removeUploads(session)
+    return use(onHost)
+  })
+  return removingUploadsOnError(session, work)
+}
+
+/** After an interruption they stay, because the next run uses what has arrived. Another run may need them too. */
+export function removingUploadsOnError<T>(session: Session, work: Promise<T>): Promise<T> {
+  return work.catch(async (error: unknown) => {
+    if (!session.signal.aborted && !(error instanceof AnotherRun)) await removeUploads(session)
     throw error
-  }
+  })
 }
 
 export function uploadTo(whole: Session, host: NodeName, snapshot: LocalSnapshot): Promise<HostFile> {
@@ -50,7 +52,7 @@ export function uploadTo(whole: Session, host: NodeName, snapshot: LocalSnapshot
   })
 }
 
-/** A copy that stays only takes space, so a failure is a warning. */
+/** Also removes prepared data. A copy that stays only takes space, so a failure is a warning. */
 export async function removeUploads(session: Session): Promise<void> {
   const { cluster, connections, emit, signal } = session
   const hosts = cluster.nodes.filter(({ name }) => connections.get(name)?.kind === 'connected')
@@ -70,6 +72,11 @@ export async function removeUploads(session: Session): Promise<void> {
 /** On the disk whose space a restore has checked. `up` ignores directories called `member.…`. */
 export function uploadDirectory(cluster: Cluster, host: NodeName): string {
   return `${clusterOn(cluster, host).paths.data}/member.upload`
+}
+
+/** The new data of a member, until the old cluster has ended. */
+export function preparedDirectory(cluster: Cluster, host: NodeName): string {
+  return `${uploadDirectory(cluster, host)}/prepared`
 }
 
 async function change({ connections, signal }: Session, host: NodeName, what: string, script: Script): Promise<void> {

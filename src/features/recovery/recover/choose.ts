@@ -59,9 +59,10 @@ export function noChoice(message: string, sources: readonly Source[], command: S
     tried: 'read the survivors and the backups on the hosts',
     answered: sources.map(sourceText).join('\n') || undefined,
     next: [
-      ...newestFirst(sources).map(
-        ({ name, revision }) => `to continue at revision ${revision}: ${suggest`${command} --from ${name}`}`,
-      ),
+      // The revision of other data says nothing about its age.
+      ...newestFirst(sources)
+        .toSorted((a, b) => Number(a.isOfOtherCluster ?? false) - Number(b.isOfOtherCluster ?? false))
+        .map(({ name, revision }) => `to continue at revision ${revision}: ${suggest`${command} --from ${name}`}`),
       `to restore the newest backup that you keep elsewhere: ${suggest`${command} --from FILE`}`,
     ],
   })

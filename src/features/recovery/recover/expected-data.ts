@@ -1,13 +1,13 @@
 import { DeployError } from '#base/errors.ts'
 import { compareVersions } from '#etcd/releases/versions.ts'
+import { databasesOn, type Place } from '#observe/data/host-file.ts'
 import { pushedVersion } from '#observe/pushed-binaries.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
+import type { SnapshotFacts } from '#preflight/data/snapshot-fits.ts'
 import type { Session } from '#session/session.ts'
 import type { Data } from '../restore/data.ts'
 import { largestDatabase } from '../restore/database-sizes.ts'
 import type { Situation } from '../restore/situation.ts'
-import type { SnapshotFacts } from '../restore/snapshot-fits.ts'
-import { databasesOn, type Place } from '../users/read.ts'
 import { readable, type FoundSource } from './sources.ts'
 
 /** Describes the data that `recover` will restore, as far as this is possible before the survivors are stopped. */
@@ -27,7 +27,7 @@ export async function expectedData(
   const hosts = survivors.flatMap((name) => reached(observed, name) ?? [])
   const versions = hosts.flatMap((on) => on.etcd?.status?.version ?? pushedVersion(session.cluster, on) ?? [])
   return {
-    ...(await largestDatabase(session, survivors)),
+    ...(await largestDatabase(session, await databasesOn(session, survivors))),
     // During an upgrade, the data has the format of the oldest member.
     clusterVersion: versions.toSorted(compareVersions)[0] ?? null,
     authEnabled: hosts.some(({ etcd }) => etcd?.refusesReads === true && (etcd.status?.errors ?? []).length === 0),

@@ -17,14 +17,16 @@ import { stalledRemoval } from '#preflight/members/stalled-removal.ts'
 import { abortLine } from '#preflight/unfinished.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import { forgetStopped, reportGone } from '#session/forget-ended.ts'
-import type { LockDecision } from '../locks/announce.ts'
+import { settleLocks, renewLocks, recordLocks } from '../locks/confirm.ts'
+import type { LockDecision } from '../locks/decide.ts'
 import { onThisController } from '../on-hosts/keep-copy.ts'
 import { recoverName } from '../operation-names.ts'
 import { goneOption, recordOf, type Choice, type Planning, type TakeData } from '../plan.ts'
-import { checkRestore } from '../restore/checks.ts'
+import type { Data } from '../restore/data.ts'
 import { checkGone, checkSilent, confirmGone, namedGone } from '../restore/gone.ts'
 import { namesOf } from '../restore/members.ts'
 import { warnOfNewerSnapshot } from '../restore/newer-snapshots.ts'
+import { checkRestore } from '../restore/obstacles.ts'
 import { checkOldMembers, warnOfReplaced } from '../restore/old-cluster.ts'
 import { checkSameCa, updateOlderPki } from '../restore/older-pki.ts'
 import { restorationOf, type Restoration } from '../restore/recorded.ts'
@@ -32,11 +34,17 @@ import { finishOnController, isRaised, reportNewCluster, warnOfCount } from '../
 import { raiseFor, revisionsText } from '../restore/revision.ts'
 import type { Situation } from '../restore/situation.ts'
 import { announceUsers } from '../users/announce.ts'
-import { checkHostsAreLeft, checkNoLeader, checkQuorumIsLost, checkSameRecovery, checkStillStopped } from './checks.ts'
 import { isPresentData, noChoice, sourceText, surelyNewest } from './choose.ts'
 import { chosenSide } from './chosen-side.ts'
 import type { RecoverOptions } from './command.ts'
 import { expectedData, placeOf } from './expected-data.ts'
+import {
+  checkHostsAreLeft,
+  checkNoLeader,
+  checkQuorumIsLost,
+  checkSameRecovery,
+  checkStillStopped,
+} from './refusals.ts'
 import { findSources, timeOfData, type FoundSource, type Search } from './sources.ts'
 import { countKeys } from './survivors.ts'
 import { takeNewest } from './take-newest.ts'
@@ -46,25 +54,27 @@ interface Recovery extends Planning, Pick<Choice, 'record' | 'named'> {
 }
 
 /** The choice of `recover`. Which data is the newest is known only after the survivors have stopped. */
-export async function newestData(now: Planning, options: RecoverOptions): Promise<Choice> {
-  const { session, observed, store, clusterId } = now
-  if (store === undefined || clusterId === undefined) throw nothingToRecover(now, options)
-  warnOfCount(session, now.gone)
-  const { args, finish, wanted } = requestOf(now, options)
-  const side = chosenSide(now, wanted.from)
-  const record = await recordOf(now, { name: recoverName, finish, args: { ...args, side } })
-  const attempts = attemptsBefore(now, record)
+export async function newestData(situation: Planning, options: RecoverOptions): Promise<Choice> {
+  const { session, observed, store, clusterId } = situation
+  if (store === undefined || clusterId === undefined) throw nothingToRecover(situation, options)
+  warnOfCount(session, situation.gone)
+  const { args, finish, wanted } = requestOf(situation, options)
+  const side = chosenSide(situation, wanted.from)
+  const record = await recordOf(situation, { name: recoverName, finish, args: { ...args, side } })
+  const attempts = attemptsBefore(situation, record)
   // The hosts that an ended attempt has given up may still be on the command line.
-  const givenUp = namesOf(attempts.flatMap(({ gone }) => gone)).filter((name) => !namesOf(now.gone).includes(name))
+  const givenUp = namesOf(attempts.flatMap(({ gone }) => gone)).filter(
+    (name) => !namesOf(situation.gone).includes(name),
+  )
   const named = namedGone(options).filter((name) => !givenUp.includes(name))
-  const recovery = { ...now, record, named, search: { ...wanted, observed, clusterId, attempts, side } }
+  const recovery = { ...situation, record, named, search: { ...wanted, observed, clusterId, attempts, side } }
   return {
     record,
     named,
     check: () => check(recovery),
     confirm: () => confirm(recovery),
-    moreProblems: (later) => checkStillStopped(later, now.survivors),
-    report: (recorded, later) => reportRecovery(now, recorded, later),
+    moreProblems: (later) => checkStillStopped(later, situation.survivors),
+    report: (recorded, later) => reportRecovery(situation, recorded, later),
   }
 }
 
@@ -73,8 +83,8 @@ interface Request extends Pick<OperationRecord, 'args' | 'finish'> {
 }
 
 /** Completes the options with those of the run that this one resumes. */
-function requestOf(now: Situation, options: RecoverOptions): Request {
-  const { earlier, settled } = now
+function requestOf(situation: Situation, options: RecoverOptions): Request {
+  const { earlier, settled } = situation
   const from = options.from ?? earlier?.from
   const ofCopies = options.clusterId ?? (from === earlier?.from ? earlier?.ofCopies : undefined)
   if (settled === undefined && ofCopies !== undefined && (from === undefined || copiesIn(resolve(from)) === undefined))
@@ -86,7 +96,7 @@ function requestOf(now: Situation, options: RecoverOptions): Request {
   const hasOldAuth = options.allowOldAuth ?? settled?.hasOldAuth
   const oldAuth = hasOldAuth === true && '--allow-old-auth'
   const oldLocks = options.allowOldLocks === true && '--allow-old-locks'
-  const command = words`recover ${goneOption(now)} ${withoutJournal === true && '--no-journal'} ${oldAuth} ${oldLocks}`
+  const command = words`recover ${goneOption(situation)} ${withoutJournal === true && '--no-journal'} ${oldAuth} ${oldLocks}`
   const skipHashCheck = options.skipHashCheck === true
   const chosenId = ofCopies !== undefined && words`--cluster-id ${ofCopies}`
   const chosen = from !== undefined && words`--from ${from} ${skipHashCheck && '--skip-hash-check'} ${chosenId}`
@@ -103,38 +113,41 @@ function attemptsBefore({ earlier }: Situation, record: OperationRecord): Restor
   return [earlier, replaced && restorationOf(replaced)].flatMap((each) => (each?.onHost ? [each] : []))
 }
 
-async function check(now: Recovery): Promise<Problem[]> {
-  const { whole, session, settled, hasEnded, search } = now
+async function check(situation: Recovery): Promise<Problem[]> {
+  const { whole, session, settled, hasEnded, search } = situation
   const left = session.cluster.nodes.length
   if (settled !== undefined)
     return firstProblems([
       () => checkSameRecovery(whole.cluster, settled, { from: search.from, hasEnded, left }),
-      () => checkGone(whole, now.found.observed, now, now.named),
+      () => checkGone(situation, situation.named),
     ])
-  const problems = await checkBeginning(now)
-  const stalled = stalledRemoval(whole.cluster, now.found.unfinished, now.found.observed)
+  const problems = await checkBeginning(situation)
+  const stalled = stalledRemoval(whole.cluster, situation.found.unfinished, situation.found.observed)
   if (stalled !== undefined && problems.some(({ warning }) => warning !== true))
     session.emit({ type: 'warning', ...warningOf(stalled.error) })
-  if (now.earlier !== undefined && problems.some(({ warning }) => warning !== true))
+  if (situation.earlier !== undefined && problems.some(({ warning }) => warning !== true))
     session.emit({
       type: 'warning',
       code: 'operation-unfinished',
       message: 'recover is unfinished',
-      next: [`to keep the old cluster: ${abortLine(now.record)}`],
+      next: [`to keep the old cluster: ${abortLine(situation.record)}`],
     })
   return problems
 }
 
-async function confirm(now: Recovery): Promise<TakeData> {
-  const { session, observed, record, search } = now
+async function confirm(situation: Recovery): Promise<TakeData> {
+  const { session, observed, record, search } = situation
   const { from } = search
-  const sources = await listSources(now)
+  const sources = await listSources(situation)
   const expected = await expectedData(session, observed, sources, from)
   refuse(session, await checkRestore(session, expected))
-  const users = await announceUsers(now, restorationOf(record), await placeOf(now, expected, from))
+  const users = await announceUsers(situation, restorationOf(record), await placeOf(situation, expected, from))
   const known =
     sources.find(({ data }) => data === expected) ?? (from === undefined ? surelyNewest(sources) : undefined)
-  if (known !== undefined) await decideLocks(now, known, sources)
+  const early =
+    known && isOlderData(known, sources, search)
+      ? await settleLocks(situation, known.data, timeOfData(known))
+      : undefined
   if (search.side)
     session.emit({
       type: 'warning',
@@ -144,26 +157,36 @@ async function confirm(now: Recovery): Promise<TakeData> {
     })
   warnOfReplaced(session, record)
   warnOfV2Keys(session, observed)
-  await confirmGone(now, now.named, record.finish)
-  if (now.earlier === undefined || now.found.wasClaimed === true) await confirmRecovery(now, from)
+  await confirmGone(situation, situation.named, record.finish)
+  if (situation.earlier === undefined || situation.found.wasClaimed === true) await confirmRecovery(situation, from)
   return async () => {
-    await updateOlderPki(now)
+    // A chosen side may serve clients, so it must not stop in vain.
+    if (search.side) await situation.found.silence.waitOut()
+    await updateOlderPki(situation)
     const { chosen, compared, ...taken } = await takeNewest(session, sources, search, expected)
-    const locks = await decideLocks(now, chosen, compared)
-    return { ...taken, ...users, ...locks, raise: await raiseFor(now, taken.source.revision) }
+    const locks = await locksOf(situation, chosen, compared, early)
+    return { ...taken, ...users, ...locks, raise: await raiseFor(situation, taken.source.revision) }
   }
 }
 
-/** The newest data of a survivor is the present, so it keeps its locks. */
-async function decideLocks(
-  { locks, search }: Recovery,
+/** The newest data of a survivor is the present, and so is that of a chosen side. */
+function isOlderData(
   source: FoundSource,
   all: readonly FoundSource[],
+  { side }: Search,
+): source is FoundSource & { data: Data } {
+  return side === undefined && source.data !== undefined && !isPresentData(source, all)
+}
+
+async function locksOf(
+  situation: Recovery,
+  chosen: FoundSource & { data: Data },
+  all: readonly FoundSource[],
+  early: LockDecision | undefined,
 ): Promise<LockDecision['recorded']> {
-  if (search.side && source.data !== undefined) return locks.keepAll(source.data)
-  if (source.data === undefined || isPresentData(source, all))
-    return { locks: undefined, hasPatroni: undefined, vaultWaitS: undefined }
-  return (await locks.decide(source.data, timeOfData(source))).recorded
+  if (situation.search.side) return renewLocks(situation, chosen.data)
+  if (isPresentData(chosen, all)) return { locks: undefined, hasPatroni: undefined, vaultWaitS: undefined }
+  return recordLocks(situation, await settleLocks(situation, chosen.data, timeOfData(chosen), early))
 }
 
 async function listSources({ session, search }: Recovery): Promise<FoundSource[]> {
@@ -205,9 +228,9 @@ function nothingToRecover({ session: { cluster }, store, survivors }: Situation,
 }
 
 /** Finds the reasons not to give up the old cluster. */
-async function checkBeginning(now: Recovery): Promise<Problem[]> {
-  const { whole, session, observed, store, gone, total, named, search } = now
-  const all = now.found.observed
+async function checkBeginning(situation: Recovery): Promise<Problem[]> {
+  const { whole, session, observed, store, gone, total, named, search } = situation
+  const all = situation.found.observed
   const { cluster } = session
   const problems = await firstProblems([
     // The revisions of two sides do not show which one is newer.
@@ -217,8 +240,8 @@ async function checkBeginning(now: Recovery): Promise<Problem[]> {
     () => checkHostsAreLeft(cluster, gone),
     () => checkOldMembers(cluster, observed, search.clusterId),
     () => checkDeletedData(cluster, observed),
-    async () => (search.side ? [] : checkQuorumIsLost(cluster, total, observed, await ownMemberList(now))),
-    () => checkGone(whole, all, now, named),
+    async () => (search.side ? [] : checkQuorumIsLost(cluster, total, observed, await ownMemberList(situation))),
+    () => checkGone(situation, named),
   ])
   return problems.length > 0 ? [...problems, ...(await forgetStopped(whole))] : checkSameCa(cluster, observed, store)
 }
@@ -241,8 +264,8 @@ async function confirmRecovery(
   if (!(await ask.typed(question, cluster.name, '--yes'))) throw notConfirmed()
 }
 
-async function reportRecovery(now: Situation, recorded: Restoration, observed: ObservedState): Promise<void> {
-  const { session } = now
+async function reportRecovery(situation: Situation, recorded: Restoration, observed: ObservedState): Promise<void> {
+  const { session } = situation
   const { cluster, emit } = session
   const { label = '', revision = 0, file } = recorded.source ?? {}
   reportNewCluster(session, recorded)
@@ -257,7 +280,10 @@ async function reportRecovery(now: Situation, recorded: Restoration, observed: O
       'if the endpoints have changed, give them to all clients; restart the clients that watch (kube-apiserver, controllers, schedulers)',
     ],
   })
-  const { saved, ofGone } = await finishOnController(now, recorded.copy && onThisController(session, recorded.copy))
+  const { saved, ofGone } = await finishOnController(
+    situation,
+    recorded.copy && onThisController(session, recorded.copy),
+  )
   if (saved !== undefined) emit({ type: 'note', message: `snapshot saved: ${saved}` })
   reportGone(session, ofGone)
 }

@@ -10,34 +10,35 @@ import {
   allAfter,
   archiveOnHosts,
   backupRemarks,
+  chooseData,
   copiesIn,
+  localData,
   newestGood,
   readListing,
   readSnapshot,
   refuseUnknown,
   reportReplay,
+  timeOfPoint,
   unpackedSnapshot,
+  warnOfLoneJournals,
   type BackupJson,
   type Point,
 } from '#features/past/api.ts'
 import type { NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { archivedDataOf } from '#observe/data/archived-data.ts'
+import { survivorsOf } from '#observe/data/member-data.ts'
 import { withAllSides } from '#observe/sides.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
+import { isRead } from '#preflight/data/snapshot-fits.ts'
 import type { Session } from '#session/session.ts'
 import { examineDatabases } from '../on-hosts/examine-databases.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
-import { localData, timeOfPoint } from '../replay/replayed.ts'
-import { copyPath } from '../restore/copy-database.ts'
-import { backupData, revisionOf, type Data } from '../restore/data.ts'
-import { largestDatabase } from '../restore/database-sizes.ts'
-import { survivorsOf } from '../restore/members.ts'
+import { backupData, revisionOf, copyPath, type Data } from '../restore/data.ts'
 import type { Restoration } from '../restore/recorded.ts'
-import { isRead } from '../restore/snapshot-fits.ts'
 import { copyWithChecksum, testFile } from '../restore/test-file.ts'
-import { chooseData, warnOfLoneJournals } from '../snapshot/choose-data.ts'
 import type { Source } from './choose.ts'
+import { revisionInFile } from './survivors.ts'
 
 export interface Search {
   observed: ObservedState
@@ -52,7 +53,7 @@ export interface Search {
   /** The command line without `--from`. */
   command: Suggestion
   /** Unfinished restores through one member that cannot be completed. */
-  attempts: readonly Pick<Restoration, 'clusterId' | 'survivors'>[]
+  attempts: readonly Pick<Restoration, 'clusterId' | 'survivors' | 'onHost'>[]
 }
 
 export type FoundSource = Source & { backup?: BackupJson; remarks?: Problem[]; data?: Data; point?: Point }
@@ -113,9 +114,10 @@ export function timeOfData({ kind, backup, point, data }: FoundSource): string |
 }
 
 async function survivorsWithData(session: Session, { observed, clusterId, attempts }: Search): Promise<FoundSource[]> {
-  const wereJoining = attempts.some((attempt) => attempt.clusterId !== clusterId)
+  const mayBeLearner = (name: NodeName): boolean =>
+    attempts.some((attempt) => attempt.clusterId !== clusterId && attempt.onHost?.host !== name)
   const found = survivorsOf(session.cluster, observed).map(async (name): Promise<FoundSource[]> => {
-    if (wereJoining && (await isEmptyLearner(session, name))) return []
+    if (mayBeLearner(name) && (await isEmptyLearner(session, name))) return []
     const revision = reached(withAllSides(observed), name)?.etcd?.status?.revision
     return [{ kind: 'survivor', name, label: name, revision: revision === undefined ? undefined : Number(revision) }]
   })
@@ -124,8 +126,7 @@ async function survivorsWithData(session: Session, { observed, clusterId, attemp
 
 /** A learner has an empty database until all data has arrived. */
 async function isEmptyLearner(session: Session, name: NodeName): Promise<boolean> {
-  const { totalSizeBytes = 0 } = await largestDatabase(session, [name])
-  if (totalSizeBytes >= 2 ** 20) return false
+  if (((await revisionInFile(session, name)) ?? 0) > 1) return false
   session.emit({ type: 'note', message: `${name} has not received the data of the cluster` })
   return true
 }

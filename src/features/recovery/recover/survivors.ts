@@ -5,9 +5,11 @@ import { refuse } from '#engine/refuse.ts'
 import { runScript } from '#engine/run-script.ts'
 import { scriptFailure } from '#engine/script-failure.ts'
 import { parseEndpointStatus } from '#etcd/etcdctl-output.ts'
+import { storedRevision } from '#etcd/snapshot/locks.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { hasWholeMember } from '#observe/data/member-data.ts'
+import { databaseOf, databasesOn, readPages } from '#observe/data/host-file.ts'
+import { hasWholeMember, survivorsOf } from '#observe/data/member-data.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
 import { observeHosts } from '#observe/hosts.ts'
@@ -15,11 +17,9 @@ import { withAllSides } from '#observe/sides.ts'
 import { reached, withHost, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
 import { unreachableHosts } from '#session/stages/hosts-provider.ts'
-import { hostChange } from '#steps/host-change.ts'
-import { databaseOf } from '../restore/copy-database.ts'
-import { survivorsOf } from '../restore/members.ts'
+import { hostChange, stopped } from '#steps/host-change.ts'
 import { changeHosts, stopMembers, throwAll } from '../restore/stop-members.ts'
-import { checkNoLeader } from './checks.ts'
+import { checkNoLeader } from './refusals.ts'
 
 /**
  * Stops all survivors, each with its log applied to its database. Returns the reason for each survivor whose database
@@ -49,7 +49,11 @@ export async function settleSurvivors(
   })
   throwAll((await changeHosts(session, starts, 1)).filter(({ host = '' }) => !doubts.has(host)))
   // The members that were started may have found a leader, and the network may have healed during the questions.
-  const observed = (starts.length === 0 && (await stillLeaderless(session, before))) || (await observeHosts(session))
+  const [asked, stored] = await Promise.all([
+    starts.length === 0 ? stillLeaderless(session, before) : undefined,
+    Promise.all(survivors.map((name) => revisionInFile(session, name))),
+  ])
+  const observed = asked ?? (await observeHosts(session))
   refuse(session, [
     ...unreachableHosts(cluster, observed),
     ...(side === undefined ? checkNoLeader(cluster, observed) : []),
@@ -57,8 +61,42 @@ export async function settleSurvivors(
   for (const name of survivors)
     if (reached(observed, name)?.etcd?.status?.errors.some((error) => error.includes('CORRUPT')) === true)
       doubts.set(name, 'it reports the alarm CORRUPT')
-  await stopMembers(session, withAllSides(observed), starts.length === 0 ? 1 : 2)
+  const idle = survivors.filter((name, index) => hasStoredAll(reached(observed, name), stored[index]))
+  const kills = idle.map((name) => stopAtOnce(cluster, name))
+  const wave = starts.length === 0 ? 1 : 2
+  throwAll(await changeHosts(session, kills, wave))
+  const left = kills.reduce((state, { predict }) => predict(state), withAllSides(observed))
+  await stopMembers(session, left, wave + Math.min(1, kills.length))
   return doubts
+}
+
+/** Returns undefined if the database cannot be read, or changes meanwhile. */
+export async function revisionInFile(session: Session, host: NodeName): Promise<number | undefined> {
+  const [database] = await databasesOn(session, [host])
+  return database && unlessFailing(session, readPages(session, database, storedRevision))
+}
+
+/**
+ * Whether a member without a leader has written all that it has to its database. Leases and users have no revision, but
+ * by default etcd writes them within 100 ms.
+ */
+export function hasStoredAll(on: ReachedHost | undefined, stored: number | undefined): boolean {
+  const status = on?.etcd?.status
+  if (on?.process === undefined || status === undefined || stored === undefined) return false
+  const isIdle = status.leader === undefined && status.raftAppliedIndex === status.raftIndex
+  const writesSoon = on.process.environment['ETCD_BACKEND_BATCH_INTERVAL'] === undefined
+  return isIdle && writesSoon && Math.max(1, stored) >= status.revision
+}
+
+function stopAtOnce({ service }: Cluster, host: NodeName): EtcdChange {
+  const script = { text: stopLeaderless, args: [`${service.name}.service`] }
+  return hostChange(host, {
+    what: 'stop the member',
+    why: 'its data is needed',
+    script,
+    timeoutMs: 150_000,
+    after: stopped,
+  })
 }
 
 /**
@@ -132,4 +170,5 @@ const quietS = 3
 const exitCannotRun = 7
 const askStatus = shellFile(import.meta.url, './ask-status.sh')
 const count = shellFile(import.meta.url, './count-keys.sh')
+const stopLeaderless = shellFile(import.meta.url, './stop-leaderless.sh')
 const applyLog = shellFile(import.meta.url, './apply-log.sh')

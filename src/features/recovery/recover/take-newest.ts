@@ -1,22 +1,26 @@
-import { rmSync } from 'node:fs'
+import { rmSync, existsSync } from 'node:fs'
 
 import { DeployError } from '#base/errors.ts'
-import { suggest } from '#base/suggest.ts'
 import { refuse } from '#engine/refuse.ts'
+import { LiveSum } from '#etcd/snapshot/live-sum.ts'
 import { servedRevision, snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
 import { fetchedPath } from '#features/past/api.ts'
-import type { NodeName } from '#inventory/model.ts'
+import type { NodeName, Cluster } from '#inventory/model.ts'
+import { databaseOf, findFile } from '#observe/data/host-file.ts'
+import { survivorsOf } from '#observe/data/member-data.ts'
+import type { ObservedState } from '#observe/state.ts'
+import type { SnapshotFacts } from '#preflight/data/snapshot-fits.ts'
 import type { Session } from '#session/session.ts'
 import { withLocks } from '#session/with-locks.ts'
+import { copyDatabase } from '#snapshots/copy-database.ts'
 import { examineDatabases } from '../on-hosts/examine-databases.ts'
-import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
-import { uploadOnce } from '../on-hosts/upload.ts'
-import { checkRestore } from '../restore/checks.ts'
-import { copyDatabase, copyPath, databaseOf } from '../restore/copy-database.ts'
-import { revisionOf, type Data } from '../restore/data.ts'
-import { LiveSum } from '../restore/live-sum.ts'
+import { staysOnHosts, canSendData } from '../on-hosts/stays-on-hosts.ts'
+import { withUploaded } from '../on-hosts/upload.ts'
+import { canBuildData, preparedDatabase } from '../prepare/ahead.ts'
+import { revisionOf, copyPath, type Data } from '../restore/data.ts'
+import { checkRestore } from '../restore/obstacles.ts'
 import type { Restoration } from '../restore/recorded.ts'
-import type { SnapshotFacts } from '../restore/snapshot-fits.ts'
+import { warnOfStopped } from '../restore/stop-members.ts'
 import { testFile } from '../restore/test-file.ts'
 import { chooseSource, newestFirst, sourceText } from './choose.ts'
 import { readable, type FoundSource, type Search } from './sources.ts'
@@ -40,7 +44,7 @@ export async function takeNewest(
   expected: SnapshotFacts,
 ): Promise<Taken> {
   const { cluster } = session
-  const onHosts = staysOnHosts(cluster, expected)
+  const onHosts = staysOnHosts(cluster, expected) || survivorsKeepTheirData(cluster, search.observed)
   const comparison = await withLocks(session, (locked) => choose(locked, found, search, onHosts))
   const { kind, name, label, data, backup } = comparison.chosen
   const revision = revisionOf(data)
@@ -49,9 +53,15 @@ export async function takeNewest(
     return { ...comparison, source: { label, revision }, onHost: data.onHost, copy: { of: data.onHost, to } }
   }
   const onHost = staysOnHosts(cluster, data)
-    ? await uploadOnce(session, data, (uploaded) => testFile(session, data, uploaded))
+    ? await withUploaded(session, data, (uploaded) => testFile(session, data, uploaded).then(() => uploaded))
     : undefined
   return { ...comparison, source: { label, file: data.file, sha256: data.sha256, revision }, onHost, copy: undefined }
+}
+
+/** Whether even a small database is checked and restored on its host, which needs etcd's tools there. */
+function survivorsKeepTheirData(cluster: Cluster, observed: ObservedState): boolean {
+  const haveTools = survivorsOf(cluster, observed).every((host) => canBuildData(cluster, host, observed))
+  return haveTools && (cluster.nodes.length === 1 || canSendData(cluster))
 }
 
 async function choose(
@@ -68,7 +78,7 @@ async function choose(
     )
     .map(({ name }) => name)
   const copyOf = (name: NodeName): string => copyPath(session, clusterId, name)
-  const readings = await (onHosts ? readOnHosts(session, names) : readCopies(session, names, copyOf))
+  const readings = await (onHosts ? readOnHosts(session, names, copyOf) : readCopies(session, names, copyOf))
   const examined = found.map((source) => {
     const reading = readings[names.indexOf(source.name)]
     return reading === undefined ? source : { ...source, doubt: doubts.get(source.name), ...reading }
@@ -84,39 +94,46 @@ async function choose(
     if (name !== chosen.name && point?.replay !== undefined && unused !== undefined) rmSync(unused.file)
   const data = chosen.data ?? (await readable(session, chosen))
   const problems = await checkRestore(session, data)
-  if (names.length > 0 && problems.some(({ warning }) => warning !== true))
-    emit({
-      type: 'warning',
-      message: 'the survivors stay stopped, with their data in place',
-      next: [`to start them without a recovery: ${suggest`up`}`],
-    })
+  if (names.length > 0 && problems.some(({ warning }) => warning !== true)) warnOfStopped(session)
   refuse(session, problems)
   return { chosen: { ...chosen, data }, compared: sources }
 }
 
 type SurvivorData = Pick<FoundSource, 'data' | 'revision' | 'keys' | 'sum' | 'doubt'> & { earlierCopy?: FoundSource }
 
-async function readOnHosts(session: Session, names: readonly NodeName[]): Promise<SurvivorData[]> {
+type CopyOf = (name: string) => string
+
+async function readOnHosts(session: Session, names: readonly NodeName[], copyOf: CopyOf): Promise<SurvivorData[]> {
   const places = names.map((host) => ({ host, path: databaseOf(session.cluster, host) }))
-  return (await examineDatabases(session, places)).map((each) => ('broken' in each ? unreadable(each.broken) : each))
+  const readings = (await examineDatabases(session, places)).map(async (examined, index) =>
+    'broken' in examined ? withEarlierCopy(session, names[index] ?? '', examined.broken, copyOf) : examined,
+  )
+  return Promise.all(readings)
 }
 
-async function readCopies(
-  session: Session,
-  names: readonly NodeName[],
-  copyOf: (name: NodeName) => string,
-): Promise<SurvivorData[]> {
+async function readCopies(session: Session, names: readonly NodeName[], copyOf: CopyOf): Promise<SurvivorData[]> {
   const damaged = new Set<NodeName>()
   for (const name of names) if (!(await copyDatabase(session, name, copyOf(name)))) damaged.add(name)
-  const read = async (name: NodeName): Promise<SurvivorData> => {
-    const file = copyOf(name)
-    const copy = await readCopy(file, session.signal)
-    if (!damaged.has(name)) return copy
-    // The member may have served since that copy, so it does not count as the member's data.
-    const earlierCopy: FoundSource = { ...copy, kind: 'file', name: file, label: `an earlier copy of ${name}` }
-    return { ...unreadable('it is damaged'), earlierCopy }
-  }
+  const read = (name: NodeName): Promise<SurvivorData> =>
+    damaged.has(name) ? withEarlierCopy(session, name, 'it is damaged', copyOf) : readCopy(copyOf(name), session.signal)
   return Promise.all(names.map(read))
+}
+
+/** Offers what an interrupted run has left. The member may have served since, so that does not count as its data. */
+async function withEarlierCopy(session: Session, host: NodeName, cause: string, copyOf: CopyOf): Promise<SurvivorData> {
+  const built = existsSync(copyOf(host)) ? undefined : await findFile(session, preparedDatabase(session.cluster, host))
+  const name = copyOf(built === undefined ? host : `${host}-prepared`)
+  if (built !== undefined) await copyDatabase(session, host, name, built)
+  if (!existsSync(name)) return unreadable(cause)
+  const label =
+    built === undefined
+      ? `an earlier copy of ${host}`
+      : `the data that an interrupted restore has prepared on ${host}, from any source and with a raised revision`
+  const copy = await readCopy(name, session.signal)
+  return {
+    ...unreadable(cause),
+    earlierCopy: { ...copy, kind: 'file', name, label, isOfOtherCluster: built !== undefined },
+  }
 }
 
 async function readCopy(file: string, signal: AbortSignal): Promise<SurvivorData> {

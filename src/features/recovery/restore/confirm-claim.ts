@@ -14,7 +14,7 @@ import type { Session } from '#session/session.ts'
 import { sourceWord } from '../claim.ts'
 import { lostUnlessQuorumCanReturn } from '../on-hosts/lost-members.ts'
 import { recoverName } from '../operation-names.ts'
-import { copyPath } from './copy-database.ts'
+import { copyPath } from './data.ts'
 import { restorationOf, type Restoration } from './recorded.ts'
 import { situationOf } from './situation.ts'
 
@@ -39,7 +39,7 @@ export async function confirmRestoration(
   // The plan refuses, or begins a new recovery with all its checks and questions.
   if ((await lostUnlessQuorumCanReturn(session, args, store, observed)).length > 0) return { args: { ...args, from } }
   if (!gone.every(({ name }) => typed.gone.includes(name))) return { lacks: [] }
-  const reading = { observed, own: { ...claim, args }, suspended: undefined, asked: [] }
+  const reading = { observed, own: { ...claim, args }, suspended: undefined }
   if (situationOf(session, reading, store, undefined).settled === undefined) return { args }
   const lacks = contradictions(cluster, store, args, observed)
   if (lacks.length > 0) return { lacks }

@@ -1,19 +1,32 @@
 import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 
-import { servedRevision, type SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
+import { refusedError } from '#base/errors.ts'
+import type { DesiredSnapshot } from '#desired/state.ts'
+import { finishCommand, type OperationRecord } from '#engine/operation.ts'
+import type { SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import { testBeforeRestore } from '#features/backups/api.ts'
-import { fetchBackup, fetchedPath, pathOf, readSnapshot, type BackupJson } from '#features/past/api.ts'
+import { fetchBackup, fetchedPath, pathOf, readSnapshot, revisionOfFile, type BackupJson } from '#features/past/api.ts'
+import type { HostFile, Place } from '#observe/data/host-file.ts'
+import type { SnapshotFacts } from '#preflight/data/snapshot-fits.ts'
 import type { Session } from '#session/session.ts'
-import type { HostFile } from '../on-hosts/host-file.ts'
 import { judgeBackup } from '../on-hosts/judge-backup.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
-import type { SnapshotFacts } from './snapshot-fits.ts'
+import { restorationOf, startOver, type Restoration } from './recorded.ts'
 
 /** The data for a new cluster: a file on the controller, or one that stays on its host. */
 export type Data = SnapshotToRestore | HostData
 
 /** `file` only names the data in messages. */
 export type HostData = SnapshotFacts & Pick<SnapshotToRestore, 'totalKeys'> & { revision: number; onHost: HostFile }
+
+export function copyPath({ cluster, state }: Session, clusterId: string, name: string): string {
+  return join(state.snapshotFolder(), `${cluster.name}-${clusterId}-${name}.db`)
+}
+
+export function placeOfData(data: Data): Place {
+  return 'onHost' in data ? data.onHost : data
+}
 
 /**
  * Verifies a backup, and tests it unless a test has restored it before. The backup is downloaded only if the controller
@@ -35,9 +48,30 @@ async function fetchTested(session: Session, backup: BackupJson): Promise<string
   return local
 }
 
-/** The revision that a member with this data reports. Returns 0 for a file that only etcd's own tools can read. */
+/** The snapshot that the controller sends to every member. `known`: the source, if the command has read it already. */
+export async function dataForAll(
+  session: Session,
+  record: OperationRecord,
+  known: SnapshotToRestore | undefined,
+): Promise<SnapshotToRestore & DesiredSnapshot> {
+  const { source, rescued, raise } = restorationOf(record)
+  const raised = raise === undefined ? {} : { raise }
+  if (rescued === undefined && known !== undefined) return { ...known, ...raised }
+  const { file = '', sha256 } = rescued ?? source ?? {}
+  const found = existsSync(file) ? await readSnapshot(session, file) : undefined
+  if (found !== undefined && found.sha256 === sha256) return { ...found, ...raised }
+  throw refusedError({
+    message: `${file} is missing or was changed, but members may already have its data`,
+    next: [`get the file from ${record.controller}, or resume there: ${finishCommand(record)}`, startOver('FILE')],
+  })
+}
+
+/** The snapshot of the first member. It was verified before, and a second pass would prolong the outage. */
+export function dataOnHost({ path, sizeBytes }: HostFile, { raise }: Restoration): DesiredSnapshot {
+  return { file: path, sizeBytes, sha256: '', isProven: false, isOnHost: true, ...(raise !== undefined && { raise }) }
+}
+
+/** The revision that a member with this data reports. */
 export function revisionOf(data: Data): number {
-  if ('onHost' in data) return data.revision
-  const { file, revision, totalSizeBytes } = data
-  return revision === undefined || totalSizeBytes === undefined ? 0 : servedRevision({ file, revision, totalSizeBytes })
+  return 'onHost' in data ? data.revision : revisionOfFile(data)
 }

@@ -7,6 +7,7 @@ import { clientUrls, peerUrl } from '#inventory/network/urls.ts'
 import { nodeEntry } from '#inventory/source/node-entry.ts'
 import { askCluster } from '#observe/ask-cluster.ts'
 import { nodeConfiguredIn } from '#observe/configured-endpoints.ts'
+import { survivorsOf } from '#observe/data/member-data.ts'
 import { isHealthy, memberList } from '#observe/members.ts'
 import { hasPeerConnection } from '#observe/network/peer-connections.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
@@ -14,9 +15,8 @@ import { firstProblems } from '#preflight/first-problems.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
 import { confirmedOr } from '#session/confirm.ts'
 import { observeEnded } from '#session/forget-ended.ts'
-import type { Session } from '#session/session.ts'
-import { isAmong, namesOf, survivorsOf } from './members.ts'
-import type { Situation } from './situation.ts'
+import type { Planning } from '../plan.ts'
+import { isAmong, namesOf } from './members.ts'
 
 /** The hosts that the user has confirmed with `--gone`. */
 export function namedGone({ gone = '' }: { gone?: string }): string[] {
@@ -26,19 +26,18 @@ export function namedGone({ gone = '' }: { gone?: string }): string[] {
     .filter((name) => name !== '')
 }
 
-/** Reasons not to continue without the hosts that cannot be read. `all`: the state of the whole inventory. */
-export function checkGone(
-  whole: Session,
-  all: ObservedState,
-  now: Situation,
-  named: readonly string[],
-): Promise<Problem[]> {
-  const nodes = whole.cluster.nodes.filter((node) => now.settled === undefined || isAmong(now.missing, node))
+/** Reasons not to continue without the hosts that cannot be read. */
+export function checkGone(situation: Planning, named: readonly string[]): Promise<Problem[]> {
+  const { whole } = situation
+  const all = situation.found.observed
+  const nodes = whole.cluster.nodes.filter(
+    (node) => situation.settled === undefined || isAmong(situation.missing, node),
+  )
   return firstProblems([
     () => checkSilent({ ...whole.cluster, nodes }, all),
-    () => checkGoneNames(named, now.gone, now.session.cluster),
-    () => checkStillConnected(whole.cluster, all, now.settled === undefined ? now.gone : now.missing),
-    () => checkReallyGone(whole.cluster, now),
+    () => checkGoneNames(named, situation.gone, situation.session.cluster),
+    () => checkStillConnected(whole.cluster, all, situation.settled === undefined ? situation.gone : situation.missing),
+    () => checkReallyGone(whole.cluster, situation),
   ])
 }
 
@@ -93,15 +92,17 @@ function belongsInInventory(member: Node): string {
 }
 
 /** Looks for signs of life: by SSH from the controller, and at the client ports from a survivor. */
-async function checkReallyGone(inventory: Cluster, now: Situation): Promise<Problem[]> {
-  const { session, observed, clusterId, hasEnded } = now
+async function checkReallyGone(inventory: Cluster, situation: Planning): Promise<Problem[]> {
+  const { session, observed, clusterId, hasEnded } = situation
   // A member that an earlier run has given up must not keep the new cluster from being completed.
-  const gone = now.settled === undefined ? now.gone : now.missing
+  const gone = situation.settled === undefined ? situation.gone : situation.missing
   const { cluster, connections, signal } = session
   const survivors = cluster.nodes.filter(({ name }) => survivorsOf(cluster, observed).includes(name))
   const [node] = survivors
   const others = gone.filter(({ guessed }) => guessed !== true).flatMap((member) => clientUrls(cluster, member))
-  const known = now.asked.find((each) => each.through === node?.name && others.every((url) => each.others.has(url)))
+  const known = situation.found.asked.find(
+    (each) => each.through === node?.name && others.every((url) => each.others.has(url)),
+  )
   const [states, asked] = await Promise.all([
     // This run has waited for the hosts of the inventory already.
     observeEnded(
@@ -135,12 +136,13 @@ async function checkReallyGone(inventory: Cluster, now: Situation): Promise<Prob
 
 /** `--yes` does not answer this question: no program can know what happens beyond a broken network. */
 export async function confirmGone(
-  { session: { ask }, missing }: Situation,
+  { session: { ask }, missing, found }: Planning,
   named: readonly string[],
   finish: string,
 ): Promise<void> {
   const unconfirmed = missing.filter(({ name }) => !named.includes(name))
   if (unconfirmed.length === 0) return
+  await found.silence.waitOut()
   const hosts = unconfirmed.map(({ name, peer }) => `${name} (${peer.address})`).join(', ')
   const danger = `${hosts} cannot be reached, but may still serve clients beyond a broken network`
   await confirmedOr(

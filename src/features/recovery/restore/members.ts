@@ -1,17 +1,9 @@
 import { isSameMember, memberAt } from '#desired/recorded-members.ts'
 import { placeIn } from '#etcd/reported-url.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
-import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { isOnOwnHost, memberList } from '#observe/members.ts'
-import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
+import { reached, type ObservedState } from '#observe/state.ts'
 import { isSamePlace, type RecordedMember } from '#pki/state.ts'
-
-/** The nodes whose hosts answer and have the database of a member. */
-export function survivorsOf(cluster: Cluster, observed: ObservedState): NodeName[] {
-  return reachedHosts(observed).flatMap(([name, on]) =>
-    on.files.has(`${clusterOn(cluster, name).paths.data}/member/snap`) ? [name] : [],
-  )
-}
 
 /** The members of the old cluster: those in `pki/`, and those that only etcd knows, if it lists them without quorum. */
 export function oldMembers(

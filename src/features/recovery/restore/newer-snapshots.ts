@@ -1,16 +1,12 @@
-import { readdirSync } from 'node:fs'
-import { join } from 'node:path'
-
 import { hostOf } from '#engine/observe.ts'
 import { runScript } from '#engine/run-script.ts'
 import { timeText } from '#etcd/moment.ts'
 import { storedRevision } from '#etcd/snapshot/locks.ts'
+import { findFile, readPages, type Place } from '#observe/data/host-file.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
-import { timeOfSnapshot } from '#session/operation/snapshot-before.ts'
+import { timeOfSnapshot, savedOnController } from '#session/operation/snapshot-before.ts'
 import type { Session } from '#session/session.ts'
 import { keptDirectory } from '#snapshots/keep-on-host.ts'
-import { findFile } from '../on-hosts/host-file.ts'
-import { readPages, type Place } from '../users/read.ts'
 
 /**
  * Operations save a snapshot before they change the cluster. Warns if the last of these has a higher revision than the
@@ -24,7 +20,7 @@ export async function warnOfNewerSnapshot(
   const records = (await session.state.openPki())?.records
   const formedMs = Date.parse((records?.formed ?? records?.closed.at(-1))?.formedAt ?? '')
   const onHosts = session.cluster.nodes.map(({ name }) => unlessFailing(session, keptOn(session, name)))
-  const saved = [...savedOnController(session), ...(await Promise.all(onHosts)).flatMap((each) => each ?? [])]
+  const saved: Saved[] = [...savedOnController(session), ...(await Promise.all(onHosts)).flatMap((each) => each ?? [])]
   const [last] = saved.filter(({ timeMs }) => timeMs > formedMs).toSorted((a, b) => b.timeMs - a.timeMs)
   if (last === undefined) return
   const found = await unlessFailing(session, revisionOf(session, last))
@@ -45,14 +41,6 @@ interface Saved {
   host?: string
   path: string
   timeMs: number
-}
-
-export function savedOnController({ cluster, state }: Pick<Session, 'cluster' | 'state'>): Saved[] {
-  const folder = state.snapshotFolder()
-  return readdirSync(folder).flatMap((name) => {
-    const timeMs = timeOfSnapshot(cluster, name)
-    return timeMs === undefined ? [] : [{ path: join(folder, name), timeMs }]
-  })
 }
 
 /** `--use-backup` leaves its snapshot on a host if the cluster has no backups. */

@@ -46,8 +46,8 @@ export function keepingOldCluster(session: Session): Cancellation {
   return {
     replaced: (record) => restorationOf(record).replaced,
     undo: async (record) => {
-      const { gone, edit, onHost } = restorationOf(record)
-      if (onHost !== undefined) await removeUploads(session)
+      const { gone, edit } = restorationOf(record)
+      await removeUploads(session)
       await returnToInventory(session, gone, edit)
       session.emit({ type: 'note', message: `to start stopped members with their old data: ${suggest`up`}` })
     },

@@ -1,12 +1,14 @@
 import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { warningOn, type Problem } from '#engine/problem.ts'
-import type { Cluster } from '#inventory/model.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { formerConfigOf } from '#observe/foreign/ownership.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { crlTimes } from '#pki/revocation/crl-times.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { lackedRevocations } from '#preflight/certificates/crl-match.ts'
 import { laterCluster, trustsOurCa } from '#preflight/certificates/later-cluster.ts'
+import { checkPkiCurrent } from '#preflight/certificates/pki-current.ts'
 import { certificatesIn, checkPkiMatch, isPast } from '#preflight/certificates/pki-match.ts'
 import type { Situation } from './situation.ts'
 
@@ -26,6 +28,20 @@ export function checkSameCa(cluster: Cluster, observed: ObservedState, store: Pk
       )
     return problems
   })
+}
+
+/** The hosts whose unit and certificates can stay for the new cluster. All others lose them with the old one. */
+export async function hostsWithFittingFiles(
+  cluster: Cluster,
+  observed: ObservedState,
+  store: PkiStore,
+): Promise<NodeName[]> {
+  const fitting = reachedHosts(observed).map(async ([host, on]) => {
+    const hasNeedlessKeys = cluster.tls.mode === 'off' && on.files.has(layoutOf(cluster).tlsDir)
+    if (on.formed === undefined || hasNeedlessKeys || formerConfigOf(cluster, on) !== undefined) return []
+    return (await checkPkiCurrent(cluster, { hosts: new Map([[host, on]]) }, store)).length === 0 ? [host] : []
+  })
+  return (await Promise.all(fitting)).flat()
 }
 
 /** Returns the cluster ID in `pki/`, unless the hosts have a later cluster that this copy of `pki/` does not know. */

@@ -4,14 +4,14 @@ import { suggest } from '#base/suggest.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { ReplacedLines } from '#inventory/source/replaced-lines.ts'
+import type { HostFile } from '#observe/data/host-file.ts'
+import { survivorsOf } from '#observe/data/member-data.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import type { RecordedMember } from '#pki/state.ts'
 import { absentIfInvalid, ownObject } from '#session/operation/arguments.ts'
 import { finishLine, nothingChanged, type RecordedOperation } from '#session/operation/recorded.ts'
-import type { RecordedLocks } from '../locks/decide.ts'
-import type { HostFile } from '../on-hosts/host-file.ts'
+import type { RecordedLocks } from '../locks/current.ts'
 import type { Copy } from '../on-hosts/keep-copy.ts'
-import { survivorsOf } from './members.ts'
 
 /** The arguments in the operation record of `recover` and `snapshot restore`. */
 const schema = z.object({

@@ -1,6 +1,7 @@
 import { suggest } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
 import { backUpAfterRestore, type RestoredBy } from '#features/backups/api.ts'
+import { isLarge } from '#features/past/api.ts'
 import { countWarnings } from '#inventory/rules/all.ts'
 import { highestRevision } from '#observe/data/highest-revision.ts'
 import type { ObservedState } from '#observe/state.ts'
@@ -40,7 +41,7 @@ export function reportNewCluster({ cluster, emit }: Session, { gone, rescued, ha
 
 /**
  * Saves the first backup, fetches the promised copy, and reports on the gone hosts. Connecting to them costs seconds,
- * so it is tried again only while a copy is downloaded.
+ * so it is tried again only while a large copy is downloaded.
  */
 export async function finishOnController(
   { session, missing }: Pick<Situation, 'session' | 'missing'>,
@@ -48,10 +49,12 @@ export async function finishOnController(
   by: RestoredBy = { request: 'other' },
 ): Promise<{ saved: string | undefined; ofGone: Problem[] }> {
   await backUpAfterRestore(session, by)
-  const looking = forgetStopped(session, copy === undefined ? missing : undefined).catch((error: unknown) => {
-    if (!session.signal.aborted) throw error
-    return []
-  })
+  const looking = forgetStopped(session, copy !== undefined && isLarge(copy.of) ? undefined : missing).catch(
+    (error: unknown) => {
+      if (!session.signal.aborted) throw error
+      return []
+    },
+  )
   if (copy === undefined) return { saved: undefined, ofGone: await looking }
   const [isSaved, ofGone] = await Promise.all([keepCopy(session, copy), looking])
   return { saved: isSaved ? copy.to : undefined, ofGone }

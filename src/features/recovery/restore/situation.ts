@@ -1,19 +1,20 @@
 import { mayStillBeMember, membersByCertificate } from '#desired/recorded-members.ts'
 import { refusal, type Problem } from '#engine/problem.ts'
 import { initialCluster } from '#inventory/network/urls.ts'
+import { survivorsOf } from '#observe/data/member-data.ts'
 import { hasQuorum } from '#observe/members.ts'
 import { hostsOf } from '#observe/new-nodes.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import type { RecordedMember } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
+import type { BeforeRun } from '#session/operation/run.ts'
 import type { Session } from '#session/session.ts'
 import { mayHaveServed } from '../on-hosts/lost-members.ts'
-import { countMembers, isAmong, missingMembers, oldMembers, survivorsOf } from './members.ts'
+import { countMembers, isAmong, missingMembers, oldMembers } from './members.ts'
 import { isUntouched, restorationOf, type Restoration } from './recorded.ts'
-import type { BeforeRestore } from './run.ts'
 
 /** What a restore or a recovery finds, also one that resumes. */
-export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'survivors'>, Pick<BeforeRestore, 'asked'> {
+export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'survivors'> {
   /** Only the hosts of the new cluster. */
   session: Session
   observed: ObservedState
@@ -36,7 +37,7 @@ export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'sur
 /** `present`: the ID of the cluster that a new operation would replace. */
 export function situationOf(
   whole: Session,
-  { observed: all, own, asked }: BeforeRestore,
+  { observed: all, own }: BeforeRun,
   store: PkiStore | undefined,
   present: string | undefined,
 ): Situation {
@@ -66,7 +67,7 @@ export function situationOf(
     cluster.nodes.filter(({ name }) => survivors.includes(name)),
     gone,
   )
-  return { session, observed, store, clusterId, gone, missing, survivors, total, earlier, settled, hasEnded, asked }
+  return { session, observed, store, clusterId, gone, missing, survivors, total, earlier, settled, hasEnded }
 }
 
 /** Members with different member lists cannot form a cluster. Only a host that is gone is a reason to start over. */

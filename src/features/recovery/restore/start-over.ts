@@ -9,19 +9,21 @@ import { endMembers } from '#features/cluster/api.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { initialCluster, peerUrl } from '#inventory/network/urls.ts'
 import { clusterTokenOn } from '#observe/cluster-token.ts'
+import { databasesOn } from '#observe/data/host-file.ts'
+import { survivorsOf } from '#observe/data/member-data.ts'
 import { ownershipOf } from '#observe/foreign/ownership.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import type { RecordedMember } from '#pki/state.ts'
+import { checkQuota } from '#preflight/data/snapshot-fits.ts'
 import type { Session } from '#session/session.ts'
 import { withLocks } from '#session/with-locks.ts'
+import { copyDatabase } from '#snapshots/copy-database.ts'
 import { leastRaise } from './amounts.ts'
-import { copyDatabase, copyPath } from './copy-database.ts'
+import { copyPath } from './data.ts'
 import { largestDatabase } from './database-sizes.ts'
-import { survivorsOf } from './members.ts'
 import type { DataFile, Restoration } from './recorded.ts'
 import type { Situation } from './situation.ts'
-import { checkQuota } from './snapshot-fits.ts'
 import { checkSpace } from './space.ts'
 import { stopMembers } from './stop-members.ts'
 
@@ -30,8 +32,8 @@ import { stopMembers } from './stop-members.ts'
  * If they have had a quorum, clients may have written already. Then this function stops them, and returns their newest
  * data as the source. Each run does so while that data is in place, because a boot starts the members again.
  */
-export async function rescueWrites(now: Situation): Promise<Pick<Restoration, 'rescued' | 'raise'>> {
-  const { session: whole, observed, hasEnded, earlier } = now
+export async function rescueWrites(situation: Situation): Promise<Pick<Restoration, 'rescued' | 'raise'>> {
+  const { session: whole, observed, hasEnded, earlier } = situation
   // A cluster that is formed through one member does not start over: it removes the member of a dead host.
   if (earlier?.onHost !== undefined) return {}
   const { cluster } = whole
@@ -40,7 +42,7 @@ export async function rescueWrites(now: Situation): Promise<Pick<Restoration, 'r
     .map(([name]) => name)
   const attempt = abandonedAttempt(cluster, observed)
   if (!hasEnded || attempt === undefined) return {}
-  const data = await largestDatabase(whole, survivorsOf(cluster, observed))
+  const data = await largestDatabase(whole, await databasesOn(whole, survivorsOf(cluster, observed)))
   refuse(whole, [...checkQuota(cluster, data), ...(await checkSpace(whole, observed, data.sizeBytes))])
   if (served.length === 0) return {}
   return withLocks(whole, async (session) => {

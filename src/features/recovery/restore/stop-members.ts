@@ -1,15 +1,32 @@
 import { combineErrors, type DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
 import type { EtcdChange } from '#desired/state.ts'
 import { allWaves } from '#engine/plan.ts'
+import type { NodeName } from '#inventory/model.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
 import { applyWave } from '#session/stages/apply.ts'
+import { withLocks } from '#session/with-locks.ts'
+import { hostChange } from '#steps/host-change.ts'
 import { stopAll } from '#steps/stop.ts'
 
 /** Stops all members, so that their databases can be copied. The caller holds the locks. */
 export async function stopMembers(session: Session, observed: ObservedState, firstWave = 1): Promise<void> {
   for (const [index, wave] of allWaves({ steps: [stopAll] }, { cluster: session.cluster }, observed).entries())
     throwAll(await changeHosts(session, wave, firstWave + index))
+}
+
+export function warnOfStopped({ emit }: Session): void {
+  const next = [`to start them without a recovery: ${suggest`up`}`]
+  emit({ type: 'warning', message: 'the survivors stay stopped, with their data in place', next })
+}
+
+/** Does not wait for the members, which become ready only with a quorum. */
+export function startMembers(session: Session, hosts: readonly NodeName[]): Promise<void> {
+  const script = { text: 'systemctl start --no-block "$1.service"', args: [session.cluster.service.name] }
+  const start = { what: 'start the member', why: 'it does not run', script, timeoutMs: 60_000, after: () => ({}) }
+  const wave = hosts.map((name) => hostChange(name, start))
+  return withLocks(session, async (locked) => throwAll(await changeHosts(locked, wave, 1)))
 }
 
 /** Applies a wave, and counts its hosts as changed. Returns the failures. */

@@ -7,12 +7,12 @@ import { DeployError, refusedError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { snapshotToRestore, type SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import { testBeforeRestore, testRestore, type Tested } from '#features/backups/api.ts'
+import type { HostFile } from '#observe/data/host-file.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { isHealthy, isLeader } from '#observe/members.ts'
 import { reachedHosts } from '#observe/state.ts'
+import { isRead } from '#preflight/data/snapshot-fits.ts'
 import type { Session } from '#session/session.ts'
-import type { HostFile } from '../on-hosts/host-file.ts'
-import { isRead } from './snapshot-fits.ts'
 
 /**
  * Only etcd's own tools can prove that they restore a file. A host that cannot test is no reason to refuse it, unless

@@ -1,4 +1,4 @@
-import { countText } from '#ui/units.ts'
+import { countText, ageText } from '#ui/units.ts'
 
 interface Data {
   revision: number | undefined
@@ -13,23 +13,22 @@ export interface Loss {
   now: Date
 }
 
-/** Describes what a restore over an existing cluster loses, in time, revisions and keys. */
-export function lossText({ restored, present, changes, now }: Loss): string {
+/** Describes what a restore over an existing cluster loses: in time, and then in revisions and keys. */
+export function lossLines({ restored, present, changes, now }: Loss): [string, ...string[]] {
   const time = restored.time === undefined ? undefined : timeText(restored.time, now)
   // A file that was copied is newer than its data.
-  const since =
-    time === undefined ? 'the snapshot' : restored.kind === 'file' ? `the snapshot, whose file is from ${time},` : time
+  const since = restored.kind === 'file' ? 'the snapshot' : (time ?? 'the snapshot')
+  const fileTime = restored.kind === 'file' && time !== undefined ? `; its file is from ${time}` : ''
   const from = present.revision === undefined ? 'an unknown revision, as no member reports it,' : dataText(present)
+  const data = `the data goes from ${from} to ${dataText(restored)}`
+  // The comparison covers only keys and values.
+  if (changes !== undefined && changes.lost + changes.reverted + changes.returning === 0)
+    return [`all keys keep their values, but any changes to leases since ${since} will be lost${fileTime}`, data]
   const keys =
     changes === undefined
       ? 'the keys were not compared'
       : `keys that are lost: ${changes.lost}, that get an older value: ${changes.reverted}, that come back: ${changes.returning}`
-  const isSame = changes !== undefined && changes.lost + changes.reverted + changes.returning === 0
-  const data = `the data goes from ${from} to ${dataText(restored)}`
-  // The comparison covers only keys and values.
-  return isSame
-    ? `all keys keep their values, but any changes to leases since ${since} will be lost: ${data}`
-    : `all writes since ${since} will be lost: ${data}; ${keys}`
+  return [`all writes since ${since} will be lost${fileTime}`, data, keys]
 }
 
 function dataText({ revision, keys }: Data): string {
@@ -37,11 +36,7 @@ function dataText({ revision, keys }: Data): string {
 }
 
 function timeText(time: string, now: Date): string {
-  const minutes = Math.round((now.getTime() - Date.parse(time)) / 60_000)
+  const ageS = (now.getTime() - Date.parse(time)) / 1000
   const short = time.replace(/\.\d+Z$/, 'Z')
-  if (!(minutes >= 0)) return short
-  if (minutes === 0) return `${short} (less than a minute ago)`
-  const [hours, days] = [Math.round(minutes / 60), Math.round(minutes / 1440)]
-  const age = hours < 2 ? countText(minutes, 'minute') : days < 2 ? countText(hours, 'hour') : countText(days, 'day')
-  return `${short} (${age} ago)`
+  return ageS > -30 ? `${short} (${ageS < 60 ? 'less than a minute' : ageText(ageS)} ago)` : short
 }

@@ -7,7 +7,16 @@ import { suggest } from '#base/suggest.ts'
 import { refuse } from '#engine/refuse.ts'
 import { snapshotToRestore, type SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import { testRestore } from '#features/backups/api.ts'
-import { fetchBackup, isLarge, pathOf, type BackupJson } from '#features/past/api.ts'
+import {
+  chooseData,
+  fetchBackup,
+  isLarge,
+  localData,
+  pathOf,
+  proveJournal,
+  testPath,
+  type BackupJson,
+} from '#features/past/api.ts'
 import { warnOfV2Keys } from '#observe/data/v2-keys.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
@@ -15,10 +24,8 @@ import type { CommonOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { describeBackup } from '../on-hosts/judge-backup.ts'
-import { localData, proveJournal, testPath } from '../replay/replayed.ts'
-import { checkRestore } from '../restore/checks.ts'
+import { checkRestore } from '../restore/obstacles.ts'
 import { withUpload } from '../restore/test-file.ts'
-import { chooseData } from './choose-data.ts'
 import { withGiven, type Given, type GivenOptions, type Source } from './source.ts'
 
 export type SnapshotTestOptions = CommonOptions & GivenOptions

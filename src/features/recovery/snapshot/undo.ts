@@ -2,25 +2,24 @@ import { suggest } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
 import { storedRevision } from '#etcd/snapshot/locks.ts'
 import type { RestoredBy } from '#features/backups/api.ts'
+import { findFile, readPages, type HostFile } from '#observe/data/host-file.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import type { Session } from '#session/session.ts'
-import { findFile, type HostFile } from '../on-hosts/host-file.ts'
 import { onThisController, type Copy } from '../on-hosts/keep-copy.ts'
 import type { Restoration } from '../restore/recorded.ts'
 import { finishOnController } from '../restore/report.ts'
 import type { Situation } from '../restore/situation.ts'
-import { readPages } from '../users/read.ts'
 
 /**
  * Ends a restore with the command that undoes it. The old cluster has served between its snapshot and its stop, for
  * example while the question was open. If it took writes, the undo needs a renamed database instead of the snapshot.
  * Returns the problems of the gone hosts.
  */
-export async function finishWithUndo(now: Situation, recorded: Restoration, by: RestoredBy): Promise<Problem[]> {
-  const { session } = now
+export async function finishWithUndo(situation: Situation, recorded: Restoration, by: RestoredBy): Promise<Problem[]> {
+  const { session } = situation
   const copy = recorded.copy && onThisController(session, recorded.copy)
   const { download, isNewest } = copy === undefined ? nothingToUndo : chooseUndo(copy, await revisionsOf(session, copy))
-  const { saved, ofGone } = await finishOnController(now, download, by)
+  const { saved, ofGone } = await finishOnController(situation, download, by)
   const file = saved ?? copy?.snapshot
   if (file !== undefined) reportUndo(session, file, { isComplete: isNewest && saved === download?.to })
   return ofGone

@@ -13,23 +13,24 @@ import {
   withUnreadHashes,
   type RestoredUsers,
 } from '#features/auth/api.ts'
+import { databasesOn, type Place } from '#observe/data/host-file.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import { reachedHosts } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
 import { restorationOf, type Restoration } from '../restore/recorded.ts'
 import type { Situation } from '../restore/situation.ts'
-import { databasesOn, endedDatabases, newestUsers, usersIn, type Place } from './read.ts'
+import { endedDatabases, newestUsers, usersIn } from './read.ts'
 
 /**
  * Prints how the users of the new cluster will differ from those in its data, which without `place` is that of the
  * newest survivor. Returns what the record needs to find the present users after the end of their cluster.
  */
 export async function announceUsers(
-  now: Situation,
+  situation: Situation,
   recorded: Restoration,
   place: Place | undefined,
 ): Promise<Pick<Restoration, 'oldUsers'>> {
-  const { session, observed, survivors, clusterId } = now
+  const { session, observed, survivors, clusterId } = situation
   const { cluster, emit } = session
   const earlier = recorded.oldUsers ?? (recorded.replaced && restorationOf(recorded.replaced).oldUsers)
   const inPlace = await databasesOn(session, survivors)

@@ -1,32 +1,13 @@
-import { fstatSync } from 'node:fs'
-
 import { quorumOf } from '#etcd/quorum.ts'
 import { readAuthStore, type AuthStore } from '#etcd/snapshot/auth-store.ts'
 import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
-import { bytesOf } from '#etcd/snapshot/file-bytes.ts'
-import { glanceAt } from '#etcd/snapshot/snapshot-file.ts'
 import { clockToleranceMs } from '#features/past/api.ts'
-import type { NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { archivedDataOf } from '#observe/data/archived-data.ts'
-import { readOnHost, unlessFailing, type PageReader } from '#observe/data/read-pages.ts'
+import { findFile, readPages, type HostFile, type Place } from '#observe/data/host-file.ts'
+import { unlessFailing } from '#observe/data/read-pages.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
-import { findFile, type HostFile } from '../on-hosts/host-file.ts'
-import { databaseOf } from '../restore/copy-database.ts'
-
-/** A database on the controller or on a host. */
-export type Place = { file: string } | HostFile
-
-export async function readPages<T>(
-  session: Session,
-  place: Place,
-  reader: PageReader<T>,
-  limit: { maxBytes?: number } = {},
-): Promise<T> {
-  if ('host' in place) return readOnHost(session, { ...place, ...limit }, reader)
-  return glanceAt(place.file, ({ descriptor }) => reader(bytesOf(descriptor), fstatSync(descriptor).size))
-}
 
 /** Returns undefined if the database is damaged, or if its member has overwritten the pages meanwhile. */
 export function usersIn(session: Session, place: Place): Promise<AuthStore | undefined> {
@@ -37,12 +18,6 @@ export function usersIn(session: Session, place: Place): Promise<AuthStore | und
     if (!(error instanceof BrokenDatabase)) throw error
     return undefined
   })
-}
-
-/** The databases that the members of these hosts have now. */
-export async function databasesOn(session: Session, hosts: readonly NodeName[]): Promise<HostFile[]> {
-  const found = hosts.map((host) => findFile(session, { host, path: databaseOf(session.cluster, host) }))
-  return (await Promise.all(found)).filter((file) => file !== undefined)
 }
 
 /** The databases that `down` has renamed at the end of the last cluster. Empty unless most hosts have one. */

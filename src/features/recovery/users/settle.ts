@@ -1,7 +1,9 @@
+import { isDeepStrictEqual } from 'node:util'
+
 import { DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
-import { authPatch, type AuthStore } from '#etcd/snapshot/auth-store.ts'
+import { authPatch, readAuthStore, type AuthStore } from '#etcd/snapshot/auth-store.ts'
 import type { DatabasePatch } from '#etcd/snapshot/bbolt-patch.ts'
 import {
   changeLines,
@@ -14,33 +16,70 @@ import {
   wasRecordedOff,
   type RestoredUsers,
 } from '#features/auth/api.ts'
-import type { NodeName } from '#inventory/model.ts'
+import { databasesOn, readPages, type Place } from '#observe/data/host-file.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
 import { namesOf } from '../restore/members.ts'
 import type { Restoration } from '../restore/recorded.ts'
 import { newer, refuseUnreadable, warnOfUsers } from './announce.ts'
-import { patchOnHost, restoredDatabase } from './patch.ts'
-import { databasesOn, newestUsers, readPages, usersIn, type Place } from './read.ts'
+import { newestUsers, usersIn } from './read.ts'
 
-// The users are written into the data before a member has run with it. So no start, boot or interruption can serve
-// a client with the old ones.
+/** The users of the new cluster, and those of the old one from which they follow. */
+export type DecidedUsers = RestoredUsers & { last: AuthStore | undefined }
 
-/** For a snapshot that every member gets. `restored` is absent if an earlier run has decided the users. */
+/** Decides while the old cluster may still serve. Returns undefined if its users cannot be read before its end. */
+export async function decideUsersAhead(
+  session: Session,
+  recorded: Restoration,
+  source: () => Promise<Place>,
+): Promise<DecidedUsers | undefined> {
+  if (keepsUsers(session, recorded)) return undefined
+  const last = await unlessFailing(session, newestUsers(session, recorded.oldUsers?.databases ?? []))
+  return last && decide(session, recorded, await usersIn(session, await source()), last)
+}
+
+/**
+ * Decides after the end of the old cluster, and stores the passwords. Returns `ahead` if no user has changed since, and
+ * undefined if the data keeps its users.
+ */
+export async function settleUsers(
+  session: Session,
+  recorded: Restoration,
+  source: () => Promise<Place>,
+  ahead: DecidedUsers | undefined,
+): Promise<DecidedUsers | undefined> {
+  // The data may have authentication on, and the next restore must not leave it off.
+  if (recorded.hasOldAuth === true && (await wasRecordedOff(session))) await noteRestoredAuth(session, true)
+  if (keepsUsers(session, recorded)) return undefined
+  const last = await newestUsers(session, recorded.oldUsers?.databases ?? [])
+  const decided =
+    ahead !== undefined && isDeepStrictEqual(last, ahead.last)
+      ? ahead
+      : await decide(session, recorded, ahead?.data ?? (await usersIn(session, await source())), last)
+  if (decided === undefined) return undefined
+  warnOfUsers(session, decided)
+  await keepPasswords(session, decided)
+  return decided
+}
+
+/** For a snapshot that every member gets. `decided` is absent if an earlier run has decided the users. */
 export async function usersForAll(
   session: Session,
   recorded: Restoration,
   snapshot: Place,
-): Promise<{ restored?: RestoredUsers | undefined; patch?: DatabasePatch | undefined }> {
+  ahead: DecidedUsers | undefined,
+): Promise<{ decided?: DecidedUsers | undefined; users?: AuthStore | undefined }> {
   const names = namesOf(session.cluster.nodes)
   const placed = await databasesOn(session, names)
   if (recorded.rescued !== undefined || placed.length === names.length) return {}
-  if (placed.length === 0) return decide(session, recorded, snapshot)
+  if (placed.length === 0) {
+    const decided = await settleUsers(session, recorded, () => Promise.resolve(snapshot), ahead)
+    return { decided, users: decided?.users }
+  }
   // etcd does not notice if its members start with different users, and this run may have other passwords at hand.
   const [data, users] = await Promise.all([usersIn(session, snapshot), newestUsers(session, placed)])
-  if (data === undefined) return {}
-  if (users !== undefined) return { patch: await patchFor(session, snapshot, data, users) }
+  if (data === undefined || users !== undefined) return { users: data && users }
   throw new DeployError({
     host: placed.map(({ host }) => host).join(', '),
     message: 'the users in the restored data could not be read, but the other members need the same',
@@ -48,17 +87,11 @@ export async function usersForAll(
   })
 }
 
-/** For the restored database of the first member, which sends it to the others. */
-export async function usersForFirst(
-  session: Session,
-  recorded: Restoration,
-  host: NodeName,
-): Promise<RestoredUsers | undefined> {
-  const database = await restoredDatabase(session, host)
-  const { restored, patch } = await decide(session, recorded, database)
-  const about = { what: 'replace the users and roles in the restored data', why: 'they are outdated' }
-  if (patch !== undefined) await patchOnHost(session, database, patch, about)
-  return restored
+/** Returns undefined if the database has these users already. */
+export function usersPatch(session: Session, place: Place, users: AuthStore): Promise<DatabasePatch | undefined> {
+  return readPages(session, place, (read, sizeBytes) =>
+    changeLines(readAuthStore(read, sizeBytes), users).length === 0 ? undefined : authPatch(read, sizeBytes, users),
+  )
 }
 
 /** What is left to do once the cluster serves. Without `restored`, reads what an earlier run has decided. */
@@ -89,23 +122,25 @@ async function lostPasswords(restored: RestoredUsers): Promise<Problem[]> {
   return passwordProblems({ ...restored, passwords: new Map(lost) })
 }
 
-async function decide(session: Session, recorded: Restoration, place: Place): ReturnType<typeof usersForAll> {
-  const { databases = [], ended: left = [], wasOn } = recorded.oldUsers ?? {}
-  // The data may have authentication on, and the next restore must not leave it off.
-  if (recorded.hasOldAuth === true && (await wasRecordedOff(session))) await noteRestoredAuth(session, true)
-  if (recorded.hasOldAuth === true || (wasOn === false && session.cluster.auth === undefined)) return {}
-  const [data, last] = await Promise.all([usersIn(session, place), newestUsers(session, databases)])
+function keepsUsers({ cluster }: Session, { hasOldAuth, oldUsers }: Restoration): boolean {
+  return hasOldAuth === true || (oldUsers?.wasOn === false && cluster.auth === undefined)
+}
+
+async function decide(
+  session: Session,
+  recorded: Restoration,
+  data: AuthStore | undefined,
+  last: AuthStore | undefined,
+): Promise<DecidedUsers | undefined> {
+  const { ended: left = [], wasOn } = recorded.oldUsers ?? {}
   if (data === undefined) {
     refuseUnreadable(session, wasOn)
-    return {}
+    return undefined
   }
   // The host with the newest database may have died since the question.
   const present = wasOn === true && last?.isOn === false ? undefined : newer(recorded, data, last)
   const ended = await unlessFailing(session, newestUsers(session, left))
-  const restored = await restoredUsers(session, { data, present, wasOn, ended }, recorded.clusterId)
-  warnOfUsers(session, restored)
-  await keepPasswords(session, restored)
-  return { restored, patch: await patchFor(session, place, data, restored.users) }
+  return { ...(await restoredUsers(session, { data, present, wasOn, ended }, recorded.clusterId)), last }
 }
 
 async function decidedEarlier(session: Session, recorded: Restoration): Promise<RestoredUsers | undefined> {
@@ -116,16 +151,6 @@ async function decidedEarlier(session: Session, recorded: Restoration): Promise<
   const data = local ?? (await newestUsers(session, onHost ? [onHost] : [])) ?? users
   const present = await newestUsers(session, oldUsers?.databases ?? [])
   return { ...(await restoredUsers(session, { data: users, present: users, wasOn: true }, undefined)), data, present }
-}
-
-async function patchFor(
-  session: Session,
-  place: Place,
-  data: AuthStore,
-  users: AuthStore,
-): Promise<DatabasePatch | undefined> {
-  if (changeLines(data, users).length === 0) return undefined
-  return readPages(session, place, (read, sizeBytes) => authPatch(read, sizeBytes, users))
 }
 
 function warning(code: string, message: string, next: string): Problem[] {

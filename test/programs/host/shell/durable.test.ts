@@ -85,7 +85,7 @@ test('scripts rename and sync only with the functions of durable.sh', () => {
     // Timers run these without the controller's functions.
     /\/job\/|catalog\.sh$|defrag-file\.sh$/,
     // These move complete files within one file system, or within a directory that is renamed afterwards.
-    /(install-and-prove|data-owners|restore-data)\.sh$/,
+    /(install-and-prove|data-owners|build-data)\.sh$/,
     // This snapshot stays only until it is downloaded.
     /snapshots\/save\.sh$/,
     // The user's command may have written to any file system.

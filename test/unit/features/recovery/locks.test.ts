@@ -2,11 +2,11 @@ import { expect, test } from 'vitest'
 
 import type { Lock } from '#etcd/snapshot/locks.ts'
 import { parseDeletions } from '#features/backups/stored/leased-keys.ts'
-import { currentLocks, recordedLocks, removalOf, toBits } from '#features/recovery/locks/decide.ts'
-import { namesText } from '#features/recovery/locks/messages.ts'
+import { guessesWarning } from '#features/past/replay/replayed.ts'
+import { currentLocks, recordedLocks, removalOf, toBits } from '#features/recovery/locks/current.ts'
 import { patroniAtRisk, patroniScopes } from '#features/recovery/locks/patroni.ts'
 import { isPresentData, surelyNewest, type Source } from '#features/recovery/recover/choose.ts'
-import { guessesWarning } from '#features/recovery/replay/replayed.ts'
+import { namesText } from '#ui/key-names.ts'
 
 const lock = (key: string, value = 'a', lease = 1n, createRevision = 2): Lock => ({
   key,

@@ -5,16 +5,15 @@ import type { Intent } from '#engine/intent.ts'
 import type { Problem } from '#engine/problem.ts'
 import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
 import type { Lock } from '#etcd/snapshot/locks.ts'
-import { RestoredLocks } from '#features/recovery/locks/announce.ts'
-import type { RecordedLocks } from '#features/recovery/locks/decide.ts'
+import { settleLocks, recordLocks, resumeLocks } from '#features/recovery/locks/confirm.ts'
+import type { RecordedLocks } from '#features/recovery/locks/current.ts'
 import * as presentKeys from '#features/recovery/locks/present.ts'
 import { withFinalLocks } from '#features/recovery/locks/remove.ts'
-import * as storedKeys from '#features/recovery/locks/stored.ts'
-import * as hostFiles from '#features/recovery/on-hosts/host-file.ts'
+import { locksNotRead } from '#features/recovery/locks/stored.ts'
+import type { Planning } from '#features/recovery/plan.ts'
 import type { Data } from '#features/recovery/restore/data.ts'
 import { restorationOf, type Restoration } from '#features/recovery/restore/recorded.ts'
-import type { Situation } from '#features/recovery/restore/situation.ts'
-import * as databases from '#features/recovery/users/read.ts'
+import * as hostFiles from '#observe/data/host-file.ts'
 import type { Session } from '#session/session.ts'
 import * as hostLocks from '#session/with-locks.ts'
 
@@ -60,7 +59,8 @@ interface Setting {
 }
 
 function restore({ serves, leader, others = [], earlier, flags = [], isUnreadable }: Setting): {
-  locks: RestoredLocks
+  planning: Planning
+  left: Problem[]
   output: () => string
 } {
   const keys = leader === undefined ? undefined : [lock('leader', leader), ...members, ...others]
@@ -73,13 +73,15 @@ function restore({ serves, leader, others = [], earlier, flags = [], isUnreadabl
       keys: new Map(keys.map((each) => [each.key, each])),
     },
   )
-  vi.spyOn(storedKeys, 'lockReader').mockReturnValue(() =>
-    isUnreadable ? Promise.reject(storedKeys.locksNotRead({ message: 'no space' })) : Promise.resolve(stored),
-  )
+  const readLocks = () =>
+    isUnreadable ? Promise.reject(locksNotRead({ message: 'no space' })) : Promise.resolve(stored)
   const { session, output } = sessionWith(flags)
   const observed = { hosts: new Map([['node1', { kind: 'reached', etcd: { healthy: serves } }]]) }
-  const now = { session, observed, earlier, clusterId: 'abc' } as unknown as Situation
-  return { locks: new RestoredLocks(now, flags.includes('--allow-old-locks') ? { allowOldLocks: true } : {}), output }
+  const left: Problem[] = []
+  const leave = (problems: Problem[]) => left.push(...problems)
+  const allowsOldLocks = flags.includes('--allow-old-locks')
+  const planning = { session, observed, earlier, clusterId: 'abc', readLocks, leave, allowsOldLocks }
+  return { planning: planning as unknown as Planning, left, output }
 }
 
 test.each<[string, Setting, Data, string]>([
@@ -94,33 +96,36 @@ test.each<[string, Setting, Data, string]>([
   ['the data cannot be parsed', { serves: true }, unparsed, 'locks-not-read'],
   ['the locks cannot be listed', { serves: true, isUnreadable: true }, file, 'locks-not-read'],
 ])('while a member serves, a restore needs consent if %s', async (_, setting, data, code) => {
-  await expect(restore(setting).locks.decide(data, undefined)).rejects.toMatchObject({ code })
+  await expect(settleLocks(restore(setting).planning, data, undefined)).rejects.toMatchObject({ code })
 })
 
 test.each<[string, Setting]>([
   ['Patroni keeps its leader', { serves: true, leader: 'db1', flags: ['--allow-old-locks'] }],
   ['the risk is accepted', { serves: true, flags: ['--allow-old-locks', '--allow-running-patroni'] }],
 ])('--allow-old-locks restores all locks with the steps for Patroni if %s', async (_, setting) => {
-  const { locks, output } = restore(setting)
-  expect(await locks.decide(file, undefined)).toEqual({ recorded: { hasPatroni: true }, leftOut: [] })
+  const { planning, output } = restore(setting)
+  expect(await settleLocks(planning, file, undefined)).toMatchObject({
+    recorded: { locks: undefined, hasPatroni: true },
+    leftOut: [],
+  })
   expect(output()).toMatch(/old-locks.*patronictl pause/)
 })
 
 test('the keys that kube-apiserver writes again cause no warning', async () => {
   const heartbeat = { ...lock('', 'address'), key: '/registry/masterleases/10.0.0.1' }
-  const { locks, output } = restore({ serves: true, leader: 'db1', others: [heartbeat] })
-  await locks.decide(file, undefined)
+  const { planning, output } = restore({ serves: true, leader: 'db1', others: [heartbeat] })
+  await settleLocks(planning, file, undefined)
   expect(output()).not.toContain('masterleases')
 })
 
 test('a restore names the present locks that the data lacks, and gives its advice for clients, only once', async () => {
-  const { locks, output } = restore({
+  const { planning, output } = restore({
     serves: true,
     leader: 'db1',
     others: [{ ...lock('', ''), key: '/locks/migrate/1' }],
   })
-  await locks.decide(file, undefined)
-  expect((await locks.decide(file, undefined)).recorded.vaultWaitS).toBeUndefined()
+  const before = await settleLocks(planning, file, undefined)
+  expect((await settleLocks(planning, file, undefined, before)).recorded.vaultWaitS).toBeUndefined()
   expect(output().match(/notice: [^"]*|a lease or a cache/g)).toEqual([
     'notice: /locks/migrate/1, /service/db/members/db1, /service/db/members/db2',
     'a lease or a cache',
@@ -128,37 +133,43 @@ test('a restore names the present locks that the data lacks, and gives its advic
 })
 
 test('etcd stays down until a running Vault has lost its lease', async () => {
-  const { locks } = restore({ serves: true, leader: 'db1', others: [{ ...lock('', ''), key: '/vault/core/lock/1' }] })
-  expect((await locks.decide(file, undefined)).recorded.vaultWaitS).toBe(37)
+  const { planning } = restore({
+    serves: true,
+    leader: 'db1',
+    others: [{ ...lock('', ''), key: '/vault/core/lock/1' }],
+  })
+  expect((await settleLocks(planning, file, undefined)).recorded.vaultWaitS).toBe(37)
 })
 
 test('in an outage, a restore prints the steps for Patroni and records the time of the data', async () => {
-  const { locks, output } = restore({ serves: false })
-  const { recorded } = await locks.decide(file, '2020-01-01T00:00:00Z')
+  const { planning, left, output } = restore({ serves: false })
+  const recorded = recordLocks(planning, await settleLocks(planning, file, '2020-01-01T00:00:00Z'))
   expect(recorded).toEqual({ locks: { current: '0', timeMs: Date.UTC(2020, 0) }, hasPatroni: true })
   expect(output()).toContain('before the restore, stop every Patroni')
-  expect(locks.report(record)).toEqual([])
+  expect(left).toEqual([])
 })
 
 test.each<[Setting, Data]>([
   [{ serves: false }, unparsed],
   [{ serves: false, isUnreadable: true }, file],
 ])('in an outage, unknown locks do not stop a restore, but remain as a problem: %j', async (setting, data) => {
-  const { locks } = restore(setting)
-  expect((await locks.decide(data, undefined)).recorded).toEqual({})
-  expect(locks.report(record)).toMatchObject([{ error: { code: 'locks-not-read' }, warning: true }])
+  const { planning, left } = restore(setting)
+  expect(recordLocks(planning, await settleLocks(planning, data, undefined))).toEqual({})
+  expect(left).toMatchObject([{ error: { code: 'locks-not-read' }, warning: true }])
 })
 
-test('a resumed restore prints the steps for Patroni at its start and at its end', () => {
-  const { locks, output } = restore({ serves: false })
-  locks.resume({ ...record, hasPatroni: true })
-  locks.report({ ...record, hasPatroni: true })
-  expect(output()).toMatch(/stop every Patroni.*Patroni has the restored state/)
+test('a resumed restore prints the steps for Patroni again', () => {
+  const { planning, output } = restore({ serves: false })
+  resumeLocks(planning, { ...record, hasPatroni: true })
+  expect(output()).toMatch(/stop every Patroni/)
 })
 
 test('a resumed restore obeys --allow-old-locks only if the members cannot get different data', () => {
-  const { locks } = restore({ serves: false, flags: ['--allow-old-locks'] })
-  expect([locks.resume({ ...record, onHost }), locks.resume(record)]).toStrictEqual([{ locks: undefined }, {}])
+  const { planning } = restore({ serves: false, flags: ['--allow-old-locks'] })
+  expect([resumeLocks(planning, { ...record, onHost }), resumeLocks(planning, record)]).toStrictEqual([
+    { locks: undefined },
+    {},
+  ])
 })
 
 async function finalCheck(
@@ -189,12 +200,12 @@ test('a run that finds the members stopped keeps the decision that an interrupte
   const locks = { current: '1', presentAt: 9 }
   const earlier = { ...record, locks, source: { label: '', revision: 2, sha256: 'aa' } }
   const decided = async (sha256: string): Promise<unknown> =>
-    (await restore({ serves: false, earlier }).locks.decide({ ...file, sha256 }, undefined)).recorded.locks
+    (await settleLocks(restore({ serves: false, earlier }).planning, { ...file, sha256 }, undefined)).recorded.locks
   expect([await decided('aa'), await decided('bb')]).toEqual([locks, { current: '0' }])
 })
 
 test('the final check leaves out a lock that has changed, and reports if it could not run', async () => {
-  const lastWrites = vi.spyOn(databases, 'readPages').mockResolvedValue([lock('leader', 'db2')])
+  const lastWrites = vi.spyOn(hostFiles, 'readPages').mockResolvedValue([lock('leader', 'db2')])
   expect(await finalCheck({ current: '1', presentAt: 9 })).toMatchObject({ current: '0', left: [] })
   lastWrites.mockRejectedValue(new BrokenDatabase('it has too many new writes'))
   const { current, left } = await finalCheck({ current: '1', presentAt: 9 })

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 
-import { checkQuorumIsLost } from '#features/recovery/recover/checks.ts'
+import { checkQuorumIsLost } from '#features/recovery/recover/refusals.ts'
 import { isQuorumLost } from '#preflight/quorum/lost.ts'
 import { errorsOf } from '../../errors-of.ts'
 import { away, cluster, etcd, host, memberDirectories, memberEntries, stopped } from '../../observe/samples.ts'

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { areOfOldMembers } from '#features/recovery/restore/prove-writes.ts'
 import { raiseAbove } from '#features/recovery/restore/revision.ts'
 import { shortages } from '#features/recovery/restore/space.ts'
-import { lossText } from '#features/recovery/snapshot/loss.ts'
+import { lossLines } from '#features/recovery/snapshot/loss.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { cluster } from '../../../observe/samples.ts'
 
@@ -47,8 +47,12 @@ test('the loss names time, revisions and keys, and what is unknown', () => {
   const restored = { kind: 'backup' as const, time: '2026-11-21T06:00:00Z', revision: 121, keys: 120 }
   const now = new Date('2026-11-21T09:10:00Z')
   const changes = { lost: 1, reverted: 2, returning: 100 }
-  expect(lossText({ restored, present: { revision: 125, keys: 21 }, changes, now })).toBe(
-    'all writes since 2026-11-21T06:00:00Z (3 hours ago) will be lost: the data goes from revision 125 with 21 keys to revision 121 with 120 keys; keys that are lost: 1, that get an older value: 2, that come back: 100',
+  expect(lossLines({ restored, present: { revision: 125, keys: 21 }, changes, now })).toEqual([
+    'all writes since 2026-11-21T06:00:00Z (3 hours ago) will be lost',
+    'the data goes from revision 125 with 21 keys to revision 121 with 120 keys',
+    'keys that are lost: 1, that get an older value: 2, that come back: 100',
+  ])
+  expect(lossLines({ restored, present: { revision: undefined }, now }).join()).toMatch(
+    /unknown revision.*not compared$/,
   )
-  expect(lossText({ restored, present: { revision: undefined }, now })).toMatch(/unknown revision.*not compared$/)
 })

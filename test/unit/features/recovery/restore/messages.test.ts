@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 
 import { warnOfCount } from '#features/recovery/restore/report.ts'
 import { revisionsText } from '#features/recovery/restore/revision.ts'
-import { lossText } from '#features/recovery/snapshot/loss.ts'
+import { lossLines } from '#features/recovery/snapshot/loss.ts'
 import { cluster, reading } from '../../../observe/samples.ts'
 
 test.each([
@@ -31,7 +31,8 @@ test.each([
 test('a restore of the same keys does not claim that all writes are lost', () => {
   const restored = { kind: 'backup', time: undefined, revision: 9 } as const
   const changes = { lost: 0, reverted: 0, returning: 0 }
-  expect(lossText({ restored, present: { revision: 9 }, changes, now: new Date() })).toBe(
-    'all keys keep their values, but any changes to leases since the snapshot will be lost: the data goes from revision 9 to revision 9',
-  )
+  expect(lossLines({ restored, present: { revision: 9 }, changes, now: new Date() })).toEqual([
+    'all keys keep their values, but any changes to leases since the snapshot will be lost',
+    'the data goes from revision 9 to revision 9',
+  ])
 })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
-import type { HostFile } from '#features/recovery/on-hosts/host-file.ts'
 import { chooseUndo } from '#features/recovery/snapshot/undo.ts'
+import type { HostFile } from '#observe/data/host-file.ts'
 
 const fileOn = (host: string): HostFile => ({ host, path: '/var/lib/etcd/member/snap/db', sizeBytes: 4096 })
 

@@ -1,0 +1,44 @@
+import type { SummedRevision } from './snapshot-status.ts'
+
+/** A checksum of the existing keys and their values. Unlike etcd's hashes, it does not depend on compactions. */
+export class LiveSum {
+  #sums: Map<string, number> | undefined = new Map()
+
+  add = ({ key, addedKeys, isDeletion, sum }: SummedRevision): void => {
+    if (addedKeys === undefined || (this.#sums?.size ?? 0) > mostKeys) this.#sums = undefined
+    if (this.#sums === undefined) return
+    const name = key.toString('latin1')
+    if (isDeletion) this.#sums.delete(name)
+    else this.#sums.set(name, sum)
+  }
+
+  remove(keys: readonly string[]): void {
+    for (const key of keys) this.#sums?.delete(key)
+  }
+
+  /** The checksum of each key. Undefined if the keys do not fit into memory. */
+  get sums(): ReadonlyMap<string, number> | undefined {
+    return this.#sums
+  }
+
+  /** Undefined if the keys do not fit into memory. */
+  get sum(): number | undefined {
+    return this.#sums && [...this.#sums.values()].reduce((all, each) => (all + each) >>> 0, 0)
+  }
+}
+
+/** Counts the keys that change if `restored` replaces `present`. Returns undefined if they do not fit in memory. */
+export function keyChanges(
+  { sums: present }: LiveSum,
+  { sums: restored }: LiveSum,
+): { lost: number; reverted: number; returning: number } | undefined {
+  if (present === undefined || restored === undefined) return undefined
+  let [lost, reverted] = [0, 0]
+  for (const [key, sum] of present) {
+    if (!restored.has(key)) lost++
+    else if (restored.get(key) !== sum) reverted++
+  }
+  return { lost, reverted, returning: restored.size - (present.size - lost) }
+}
+
+const mostKeys = 2_000_000

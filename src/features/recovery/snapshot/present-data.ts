@@ -1,0 +1,85 @@
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { DeployError } from '#base/errors.ts'
+import { databasesOn, type HostFile } from '#observe/data/host-file.ts'
+import { unlessFailing } from '#observe/data/read-pages.ts'
+import { isLeader } from '#observe/members.ts'
+import { reachedHosts } from '#observe/state.ts'
+import { backUpOnHosts, snapshotName, namingUseBackup } from '#session/operation/snapshot-before.ts'
+import type { Session } from '#session/session.ts'
+import { takeSnapshot } from '#snapshots/take.ts'
+import type { Copy } from '../on-hosts/keep-copy.ts'
+import type { Situation } from '../restore/situation.ts'
+import type { Decision } from './decide.ts'
+import { reportUndo, undoOnHostsText } from './undo.ts'
+
+/** The databases of the members that answer. The leader counts as the newest, because it is stopped last. */
+export async function servingDatabases({ session, observed }: Situation): Promise<HostFile[]> {
+  const hosts = reachedHosts(observed)
+    .flatMap(([host, on]) => (on.etcd?.status === undefined ? [] : [{ host, leads: isLeader(on), ...on.etcd.status }]))
+    .toSorted((a, b) => Number(b.leads) - Number(a.leads) || Number(b.revision - a.revision))
+    .map(({ host }) => host)
+  // A host that fails here must not keep the cluster from being restored.
+  return (await unlessFailing(session, databasesOn(session, hosts))) ?? []
+}
+
+/**
+ * Keeps the present data as decided, if the user agrees. `ask` gets the snapshot, which shows the keys that change.
+ * Returns the copy that the end of the restore downloads.
+ */
+export async function keepPresent(
+  situation: Situation,
+  { present, source }: Decision,
+  ask: (snapshot: string | undefined) => Promise<void>,
+): Promise<Copy | undefined> {
+  const { session, observed } = situation
+  const { emit } = session
+  const snapshot = present.how === 'snapshot' ? await savePresent(session) : undefined
+  await ask(snapshot).catch((error: unknown) => {
+    if (snapshot !== undefined) rmSync(snapshot)
+    throw error
+  })
+  switch (present.how) {
+    case 'snapshot': {
+      if (snapshot === undefined) return undefined
+      const copy = copyOf(session, present.databases)
+      if (copy === undefined) reportUndo(session, snapshot, { isComplete: false })
+      else emit({ type: 'note', message: `the data until now is saved in ${snapshot}` })
+      return copy && { ...copy, snapshot }
+    }
+    case 'backup on the hosts': {
+      // A new backup could push out the one that the data comes from, or take its place in a repeated `--latest`.
+      const before = { of: session, ...(source.kind !== 'file' && { hasNoBackups: true as const }) }
+      emit({ type: 'note', message: undoOnHostsText(await backUpOnHosts(before, observed)) })
+      return undefined
+    }
+    case 'later download':
+      return copyOf(session, present.databases)
+    case 'as planned earlier':
+      return present.copy
+    case 'cannot be saved':
+    case 'only renamed':
+      return undefined
+  }
+}
+
+export function copyOf(session: Session, [of, ...others]: readonly HostFile[]): Copy | undefined {
+  return of && { of, others, to: newPath(session) }
+}
+
+function newPath({ cluster, state }: Session): string {
+  return join(state.snapshotFolder(), snapshotName(cluster))
+}
+
+/** A cluster that must be restored may be too damaged for a snapshot. */
+async function savePresent(session: Session): Promise<string | undefined> {
+  const { emit, signal } = session
+  try {
+    return (await takeSnapshot({ ...session, emit: namingUseBackup(emit) }, newPath(session))).file
+  } catch (error) {
+    if (!(error instanceof DeployError) || signal.aborted) throw error
+    emit({ type: 'warning', message: `no snapshot of the present data was saved: ${error.message}` })
+    return undefined
+  }
+}

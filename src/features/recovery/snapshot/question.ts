@@ -1,0 +1,82 @@
+import { specificCode, DeployError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { refuse } from '#engine/refuse.ts'
+import { LiveSum, keyChanges } from '#etcd/snapshot/live-sum.ts'
+import { snapshotStatus, servedRevision } from '#etcd/snapshot/snapshot-status.ts'
+import { highestRevision } from '#observe/data/highest-revision.ts'
+import { warnOfV2Keys, v2Sentence, v2KeysOf } from '#observe/data/v2-keys.ts'
+import { sidesOf } from '#observe/sides.ts'
+import { checkDeletedData } from '#preflight/data/deleted.ts'
+import { authProblems } from '#preflight/etcd-auth.ts'
+import { notConfirmed } from '#session/confirm.ts'
+import { namesOf } from '../restore/members.ts'
+import type { Situation } from '../restore/situation.ts'
+import type { Decision } from './decide.ts'
+import { lossLines, type Loss } from './loss.ts'
+
+/** Prints what the restore will lose, and asks. `saved`: a snapshot of the present data. */
+export async function askToReplace(situation: Situation, decision: Decision, saved: string | undefined): Promise<void> {
+  const { session, observed } = situation
+  const { cluster, ask, emit } = session
+  const { source, present } = decision
+  if (present.how === 'cannot be saved') {
+    const { message = 'no member answers', next = [] } = authProblems(cluster, observed)[0]?.error ?? {}
+    emit({
+      type: 'warning',
+      code: 'no-snapshot',
+      message: `no snapshot of the present data is saved: ${message}`,
+      next,
+    })
+  }
+  // Data that was deleted under a running member cannot be renamed, so only a snapshot keeps it.
+  const deleted = checkDeletedData(cluster, observed)
+  if (saved === undefined) refuse(session, deleted)
+  else
+    for (const { error } of deleted)
+      emit({ type: 'warning', code: specificCode(error), host: error.host, message: error.message })
+  const { revision, totalKeys } = source.snapshot
+  const [message, ...details] = lossLines({
+    restored: { kind: source.kind === 'file' ? 'file' : 'backup', time: source.time, revision, keys: totalKeys },
+    present: { revision: highestRevision(observed) || undefined },
+    now: new Date(),
+    ...(saved !== undefined && (await compare(saved, decision))),
+  })
+  const compares = `to see which keys change: ${suggest`backup fetch ${source.from}`}, then restore that file instead`
+  emit({ type: 'warning', message, ...(present.how === 'later download' && { next: [compares] }) })
+  for (const detail of details) emit({ type: 'note', message: detail })
+  warnOfV2Keys(session, observed)
+  if (!(await ask.typed(questionOf(situation, decision), cluster.name, '--yes'))) throw notConfirmed()
+}
+
+function questionOf({ session: { cluster }, observed, gone }: Situation, { source }: Decision): string {
+  const v2 = v2Sentence(v2KeysOf(observed))
+  return [
+    `The restore ends the cluster ${cluster.name} and forms a new one on ${namesOf(cluster.nodes).join(', ')} with the data of ${source.from}.`,
+    'The writes described above are lost.',
+    ...sidesOf(observed)
+      .slice(1)
+      .map(({ hosts }) => `So are the writes that only ${hosts.join(', ')} took as a separate cluster.`),
+    'The old data is renamed, not deleted.',
+    ...(gone.length === 0 ? [] : ['Lost hosts leave the inventory.']),
+    ...(v2 === undefined ? [] : [`Also, ${v2}.`]),
+  ].join(' ')
+}
+
+async function compare(saved: string, { source, locks }: Decision): Promise<Partial<Loss>> {
+  if ('onHost' in source.snapshot) return {}
+  const present = new LiveSum()
+  const restored = new LiveSum()
+  try {
+    const status = await snapshotStatus(saved, { onRevision: present.add })
+    await snapshotStatus(source.snapshot.file, { skipHashCheck: true, onRevision: restored.add })
+    restored.remove(locks.leftOut)
+    return {
+      present: { revision: servedRevision(status), keys: status.totalKeys },
+      changes: keyChanges(present, restored),
+    }
+  } catch (error) {
+    // The text then says that the keys were not compared.
+    if (error instanceof DeployError) return {}
+    throw error
+  }
+}

@@ -1,0 +1,71 @@
+import { fstatSync } from 'node:fs'
+
+import { DeployError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { hostOf } from '#engine/observe.ts'
+import { runScript } from '#engine/run-script.ts'
+import { scriptFailure } from '#engine/script-failure.ts'
+import { bytesOf } from '#etcd/snapshot/file-bytes.ts'
+import { glanceAt } from '#etcd/snapshot/snapshot-file.ts'
+import type { NodeName, Cluster } from '#inventory/model.ts'
+import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import type { ObserveContext } from '../hosts.ts'
+import { readOnHost, type PageReader } from './read-pages.ts'
+import { databaseFile } from './stored-database.ts'
+
+/** A snapshot, or the database of a member, on a host. */
+export interface HostFile {
+  host: NodeName
+  path: string
+  sizeBytes: number
+  /** Identifies the database of a member after its directory was renamed. */
+  inode?: string
+}
+
+/** Returns the file with its present path and size, or undefined if it no longer exists. */
+export async function findFile(
+  { cluster, connections, signal }: ObserveContext,
+  { host, path, inode }: Omit<HostFile, 'sizeBytes'>,
+): Promise<Required<HostFile> | undefined> {
+  const what = `look for ${path}`
+  const { data } = clusterOn(cluster, host).paths
+  const script = { text: find, args: [path, inode ?? '', data] }
+  const result = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs: 30_000 })
+  if (result.code !== 0) throw new DeployError(scriptFailure(host, what, result))
+  if (result.stdout === '') return undefined
+  const found = parseFound(result.stdout, path, data)
+  if (found !== undefined) return { host, ...found }
+  throw new DeployError({ ...scriptFailure(host, what, result), answered: result.stdout.slice(0, 200) })
+}
+
+/** The path goes into the operation record, so it must be the known one, or that of a renamed database in `data`. */
+export function parseFound(output: string, known: string, data: string): Omit<Required<HostFile>, 'host'> | undefined {
+  const [, inode, size, path = ''] = /^(\d{1,20}) (\d{1,15}) (.*)\n?$/.exec(output) ?? []
+  const isRenamed = path.startsWith(data) && /^\/member\.\d[\w.-]{0,60}\/snap\/db$/.test(path.slice(data.length))
+  return inode !== undefined && (path === known || isRenamed) ? { path, sizeBytes: Number(size), inode } : undefined
+}
+
+export function databaseOf(cluster: Cluster, name: NodeName): string {
+  return databaseFile(clusterOn(cluster, name))
+}
+
+/** The databases that the members of these hosts have now. */
+export async function databasesOn(context: ObserveContext, hosts: readonly NodeName[]): Promise<HostFile[]> {
+  const found = hosts.map((host) => findFile(context, { host, path: databaseOf(context.cluster, host) }))
+  return (await Promise.all(found)).filter((file) => file !== undefined)
+}
+
+/** A database on the controller or on a host. */
+export type Place = { file: string } | HostFile
+
+export async function readPages<T>(
+  context: ObserveContext,
+  place: Place,
+  reader: PageReader<T>,
+  limit: { maxBytes?: number } = {},
+): Promise<T> {
+  if ('host' in place) return readOnHost(context, { ...place, ...limit }, reader)
+  return glanceAt(place.file, ({ descriptor }) => reader(bytesOf(descriptor), fstatSync(descriptor).size))
+}
+
+const find = shellFile(import.meta.url, './find-file.sh')
