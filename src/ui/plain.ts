@@ -88,7 +88,9 @@ export function plainRenderer(
       const same = [...steps.values()].filter(
         ({ name, heldState }) => name === step.name && heldState === step.heldState,
       )
-      for (const each of same) each.dueMs = now() + everyMs
+      // A long step must not fill the log.
+      const pauseMs = Math.min(60_000, Math.max(everyMs, (now() - step.begunMs) / 2))
+      for (const each of same) each.dueMs = now() + pauseMs
       const hosts = same.flatMap(({ host }) => host ?? []).toSorted()
       const parts = [
         hosts.join(', '),

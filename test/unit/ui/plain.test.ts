@@ -107,6 +107,18 @@ test('a state in which only numbers change is shown every ten seconds', () => {
   ])
 })
 
+test('a step of eight minutes needs few lines', () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const lines: string[] = []
+  const renderer = plainRenderer((line) => void lines.push(line), { colors: noColors, verbose: false })
+  renderer.emit({ type: 'task-begin', id: 't', what: 'compare' })
+  vi.advanceTimersByTime(480_000)
+  void renderer.close()
+  expect(lines.length).toBeGreaterThanOrEqual(8)
+  expect(lines.length).toBeLessThan(15)
+})
+
 test('a step without progress is shown as running until it ends', () => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
