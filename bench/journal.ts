@@ -11,11 +11,13 @@ import { markdownTable } from './markdown-table.ts'
 import { median, quantile } from './median.ts'
 
 /**
- * Measures the journal at 300 writes a second: `node bench/journal.ts [ROUNDS] [MISSED]`, with a running lab of three hosts. A round is a
+ * Measures the journal at 300 writes a second: `node bench/journal.ts [ROUNDS] [MISSED] [HOURS]`, with a running lab of three hosts. A round is a
  * minute without the journal and a minute with it, in which the hosts take turns as under their timers. Each run saves a minute of writes.
- * A replay follows. Then a host misses MISSED revisions, and comes back. A value of 0 leaves a part out.
+ * A replay follows. Then a host misses MISSED revisions, and comes back. At last, a backup is restored with the journal of HOURS at ten writes
+ * a second, which are sent in minutes. A value of 0 leaves a part out.
  */
 const [rounds, missed] = [Number(process.argv[2] ?? 3), Number(process.argv[3] ?? 1_000_000)]
+const hours = Number(process.argv[4] ?? 6)
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const [perSecond, intervalMs] = [300, 60_000]
 
@@ -26,7 +28,11 @@ const { endpoints, tls } = await clientsOf(site)
 const members = endpoints.map(({ url }) => etcdApi(url, tls))
 let [written, revision] = [0, 0]
 try {
-  const rows = [...(rounds > 0 ? await usualRuns() : []), ...(missed > 0 ? await returningHost() : [])]
+  const rows = [
+    ...(rounds > 0 ? await usualRuns() : []),
+    ...(missed > 0 ? await returningHost() : []),
+    ...(hours > 0 ? await longJournal() : []),
+  ]
   console.log(markdownTable(['at 300 writes of 1 KiB a second', 'measured', 'target'], rows))
 } finally {
   for (const member of members) member.close()
@@ -70,7 +76,7 @@ async function returningHost(): Promise<string[][]> {
   const serving = members.slice(0, 2)
   await Promise.all(hosts.slice(0, 2).map((host) => hostOutput(host, 'systemctl start etcd-backup-journal.timer')))
   await hostOutput('node3', 'systemctl stop etcd')
-  const rate = await fill(serving)
+  const rate = await fill(serving, missed)
   // The journals finish the revisions of the flood first.
   await Promise.all(hosts.slice(0, 2).map((host) => hostOutput(host, 'systemctl start etcd-backup-journal')))
   const usual = await write(serving)
@@ -100,12 +106,36 @@ async function returningHost(): Promise<string[][]> {
   ]
 }
 
+/** The times count from the start of the command, which replaces the serving cluster. */
+async function longJournal(): Promise<string[][]> {
+  const count = 36_000 * hours
+  await expectDone(site.run('backup now'))
+  await onAll('systemctl start etcd-backup-journal.timer')
+  await fill(members, count)
+  await onAll('systemctl stop etcd-backup-journal.timer; systemctl start etcd-backup-journal')
+  const restore = site.run(['snapshot restore', '--replace', '--latest', '--yes', '--no-snapshot'], {
+    timeoutMs: 1_800_000,
+  })
+  await expectDone(restore)
+  const run = await restore
+  const msOf = (event: object | undefined): number => Date.parse(event && 'time' in event ? String(event.time) : '')
+  const secondsOf = (event: object | undefined): string =>
+    `${((msOf(event) - msOf(run.events[0])) / 1000).toFixed(1)} s`
+  const changes = eventsOf(run, 'change-end')
+  const [stop, start] = ['stop and disable', 'start the member'].map((text) =>
+    changes.find(({ what }) => what.startsWith(text)),
+  )
+  const replay = eventsOf(run, 'task-end').find(({ id }) => id === 'replay')
+  const times = `replayed after ${secondsOf(replay)}, stopped after ${secondsOf(stop)}, serving after ${secondsOf(start)}`
+  return [[`restore with ${count} revisions of the journal`, times, '']]
+}
+
 /** Writes small values, at most as fast as docs/journal.md allows. Returns the revisions a second. */
-async function fill(through: typeof members): Promise<number> {
+async function fill(through: typeof members, count: number): Promise<number> {
   const begun = performance.now()
   let sent = 0
   const writer = async (): Promise<void> => {
-    while (sent < missed) {
+    while (sent < count) {
       const index = sent++
       if (index % 100_000 === 0)
         console.error(`${index} revisions after ${Math.round((performance.now() - begun) / 1000)} s`)
@@ -115,7 +145,7 @@ async function fill(through: typeof members): Promise<number> {
     }
   }
   await Promise.all(Array.from({ length: 500 }, writer))
-  return (1000 * missed) / (performance.now() - begun)
+  return (1000 * count) / (performance.now() - begun)
 }
 
 function onAll(command: string): Promise<unknown> {

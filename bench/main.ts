@@ -9,7 +9,7 @@ import { printError } from '../test/lab/print-error.ts'
 import { clientTable } from './clients/report.ts'
 import { measureClients } from './clients/run.ts'
 import { largeText } from './large/report.ts'
-import { largeWorks } from './large/rows.ts'
+import { largeWorks, mainWorks, variants } from './large/rows.ts'
 import { measureLarge, type LargeCase } from './large/run.ts'
 import { machine } from './machine.ts'
 import { measureMany } from './many.ts'
@@ -68,12 +68,14 @@ async function bench(options: Options): Promise<void> {
       process.stdout.write(`\n${clientTable(clients)}\n`)
       if (options.publishes) await publish({ clients })
     }
+    const allLarge = []
     for (const each of largeCasesOf(options)) {
       const about = { date: new Date().toISOString(), program: sourceHash() }
       const large = (await measureLarge(each, run)).map((row) => ({ ...row, ...about }))
-      if (large.length > 0) process.stdout.write(`\n${largeText(large)}\n`)
+      allLarge.push(...large)
       if (options.publishes) await publish({ large })
     }
+    if (allLarge.length > 0) process.stdout.write(`\n${largeText(allLarge)}\n`)
   } finally {
     released?.remove()
     await rm(folder, { recursive: true, force: true })
@@ -98,9 +100,8 @@ function situationsOf({ only, rttMs, peers }: Options): Situation[] {
 
 /** A round takes minutes. For a large file, the time through the VPN is mostly that of its link, which does not vary. */
 function largeCasesOf({ only, links, megabytes, rounds }: Options): LargeCase[] {
-  const wanted = largeWorks.filter((work) => only.includes(work))
-  if (wanted.length === 0) return []
-  return links.flatMap((link) =>
+  const wanted = mainWorks.filter((work) => only.includes(work))
+  const main = (wanted.length === 0 ? [] : links).flatMap((link) =>
     megabytes.map((size) => ({
       megabytes: size,
       link,
@@ -108,6 +109,10 @@ function largeCasesOf({ only, links, megabytes, rounds }: Options): LargeCase[] 
       rounds: link === 'vpn' && size > 100 ? 1 : Math.min(rounds, 3),
     })),
   )
+  const others = variants
+    .filter((work) => only.includes(work))
+    .map((work): LargeCase => ({ megabytes: 100, link: 'local', works: [work], rounds: Math.min(rounds, 3) }))
+  return [...main, ...others]
 }
 
 async function versionSeconds({ folder, rounds }: Bench): Promise<number> {

@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util'
 
 import { LabError } from '../test/lab/process.ts'
-import { largeWorks, linkNames, type LinkName } from './large/rows.ts'
+import { largeWorks, linkNames, mainWorks, variants, type LinkName } from './large/rows.ts'
 
 /** The table of small clusters. The first six are work on one cluster, and the others need other hosts or links. */
 export const smallRows = ['fresh', 'noop', 'status', 'rotate', 'restart', 'replace', 'sudo', 'gigabit', 'five'] as const
@@ -25,9 +25,9 @@ export interface Options {
 }
 
 export const usage = `npm run bench -- [--rounds 5] [--only ${parts.join()}] [--rtt 0,100] [--peers ${peers.join()}]
-  [--mb 100,1000] [--links ${linkNames.join()}] [--publish]
+  [--mb 25,100,1000] [--links ${linkNames.join()}] [--publish]
 Without options all but thin, mitogen and released run, and the results are also written to docs/speed.md and bench/.
---mb and --links are for ${largeWorks.join()}, which get at most three rounds.
+--mb and --links are for ${mainWorks.join()}. These and ${variants.join()} get at most three rounds.
 The peer released is the last release of etcd-deploy, and also does that work.
 With --publish, the rows of these and of clients replace their earlier results there. So do ${smallRows.join()}, but only together.`
 
@@ -39,7 +39,7 @@ export function benchOptions(args: string[]): Options {
       only: { type: 'string', default: parts.filter((part) => part !== 'thin').join() },
       rtt: { type: 'string', default: '0,100' },
       peers: { type: 'string', default: peers.filter((peer) => peer !== 'mitogen' && peer !== 'released').join() },
-      mb: { type: 'string', default: '100,1000' },
+      mb: { type: 'string', default: '25,100,1000' },
       links: { type: 'string', default: linkNames.join() },
       publish: { type: 'boolean', default: args.length === 0 },
     },

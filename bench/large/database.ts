@@ -13,9 +13,25 @@ import { cache } from '../../test/lab/folders.ts'
 import { mustRun } from '../../test/lab/process.ts'
 import type { Release } from '../release.ts'
 
+/** What a key takes in the database, with its share of the pages. With `leases`, every second lease is a lock. */
+const shapes = {
+  usual: { valueBytes: 8192, storedBytes: 10_300 },
+  leases: { valueBytes: 720, storedBytes: 1000 },
+  'small-keys': { valueBytes: 16, storedBytes: 100 },
+}
+type Shape = keyof typeof shapes
+
+export function isShape(name: string): name is Exclude<Shape, 'usual'> {
+  return name in shapes
+}
+
 /** Returns a snapshot of about this size. A local etcd writes it once, and it stays in the lab's cache. */
-export async function snapshotOfSize(megabytes: number, release: Pick<Release, 'version' | 'folder'>): Promise<string> {
-  const file = join(cache, 'bench', `${release.version}-${megabytes}.db`)
+export async function snapshotOfSize(
+  megabytes: number,
+  release: Pick<Release, 'version' | 'folder'>,
+  shape: Shape = 'usual',
+): Promise<string> {
+  const file = join(cache, 'bench', `${release.version}-${megabytes}-${shape}.db`)
   if (existsSync(file)) return file
   await mkdir(dirname(file), { recursive: true })
   const data = await mkdtemp(`${file}.`)
@@ -34,7 +50,7 @@ export async function snapshotOfSize(megabytes: number, release: Pick<Release, '
   const ended = once(etcd, 'close')
   const connection = grpcConnection(url)
   try {
-    await fill(connection, Math.round((megabytes * 1e6) / storedBytes / batch))
+    await fill(connection, Math.round((megabytes * 1e6) / shapes[shape].storedBytes / batch), shape)
     await mustRun(join(release.folder, 'etcdctl'), [`--endpoints=${url}`, 'snapshot', 'save', file])
     return file
   } finally {
@@ -45,12 +61,9 @@ export async function snapshotOfSize(megabytes: number, release: Pick<Release, '
   }
 }
 
-const valueBytes = 8192
-/** What a value takes in the database, with its share of the pages. */
-const storedBytes = 10_300
 const batch = 100
 
-async function fill({ call }: Connection, batches: number): Promise<void> {
+async function fill({ call }: Connection, batches: number, shape: Shape): Promise<void> {
   for (let tries = 0; ; tries++)
     try {
       await call('/etcdserverpb.KV/Txn', encode(), 1000)
@@ -60,16 +73,21 @@ async function fill({ call }: Connection, batches: number): Promise<void> {
       await sleep(200)
     }
   for (let at = 0; at < batches * batch; at += batch) {
-    const puts = Array.from({ length: batch }, (_, more): [number, Buffer] => {
-      const key = `/registry/pods/space-${(at + more) % 50}/pod-${at + more}`
-      return [2, encode([2, encode([1, Buffer.from(key)], [2, valueOf(key)])])]
+    const numbers = Array.from({ length: batch }, (_, more) => at + more + 1)
+    const grant = (id: number) =>
+      call('/etcdserverpb.Lease/LeaseGrant', encode([1, id % 2 ? 3600 : 300], [2, id]), 60_000)
+    if (shape === 'leases') await Promise.all(numbers.map(grant))
+    const puts = numbers.map((number): [number, Buffer] => {
+      const key = `/registry/pods/space-${number % 50}/pod-${number}`
+      const value = valueOf(key, shapes[shape].valueBytes)
+      return [2, encode([2, encode([1, Buffer.from(key)], [2, value], [3, shape === 'leases' ? number : undefined])])]
     })
     await call('/etcdserverpb.KV/Txn', encode(...puts), 60_000)
   }
 }
 
 /** A quarter is random, and the rest repeats, as the names of fields do. */
-function valueOf(key: string): Buffer {
+function valueOf(key: string, valueBytes: number): Buffer {
   const value = Buffer.alloc(valueBytes, '{"f:metadata":{"f:labels":{"f:app.kubernetes.io/name":{}}},"f:spec":{}}')
   createHash('shake128', { outputLength: valueBytes / 4 })
     .update(key)

@@ -36,6 +36,16 @@ export async function firstWrite(site: Site, signal: AbortSignal): Promise<numbe
   return seconds
 }
 
+/** Sends the first host ten reads a second, each of which waits up to 10 s for its answer. */
+export async function readPatiently(site: Site, signal: AbortSignal): Promise<void> {
+  const api = etcdApi(`https://${site.ways.hosts[0]?.address}:2379`, await certificatesOf(site))
+  const timer = setInterval(() => void api.range('bench/any', {}, 10_000).catch(() => {}), 100)
+  signal.addEventListener('abort', () => {
+    clearInterval(timer)
+    api.close()
+  })
+}
+
 async function certificatesOf({ folder }: Site): Promise<Tls | undefined> {
   const pki = join(folder, 'pki')
   const byHand = (name: string): string => readFileSync(join(pki, 'node1/etcd/tls', name), 'utf8')

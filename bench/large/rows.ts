@@ -1,14 +1,27 @@
 import type { Figure } from '../median.ts'
 
 /** The work with a large database, in the order in which it is done. `inspect` is `snapshot status`. */
-export const largeWorks = ['restore', 'save', 'inspect', 'recover'] as const
+export const mainWorks = ['restore', 'save', 'inspect', 'recover'] as const
+/** Each needs a cluster of its own: a restore of other data, or a recovery in other circumstances. */
+export const variants = ['leases', 'small-keys', 'patient', 'unnamed'] as const
+export const largeWorks = [...mainWorks, ...variants] as const
 export type LargeWork = (typeof largeWorks)[number]
 
 export const linkNames = ['local', 'vpn'] as const
 export type LinkName = (typeof linkNames)[number]
 
 /** A restore has two rows: to the first write, and to three `voters`. */
-export const rowNames = ['recover', 'restore', 'voters', 'save', 'inspect'] as const
+export const rowNames = [
+  'recover',
+  'patient',
+  'unnamed',
+  'restore',
+  'leases',
+  'small-keys',
+  'voters',
+  'save',
+  'inspect',
+] as const
 export type RowName = (typeof rowNames)[number]
 
 /** Both tools in one run. Rows of different runs can stand side by side. */
@@ -45,18 +58,37 @@ export function mergeRows(earlier: readonly LargeRow[], later: readonly LargeRow
   )
 }
 
-const targets: Record<RowName, { factor: number; plusSeconds?: number }> = {
-  recover: { factor: 1, plusSeconds: 9 },
-  restore: { factor: 1.6 },
-  voters: { factor: 1.3 },
-  save: { factor: 1 },
-  inspect: { factor: 1.1 },
+interface Target {
+  factor: number
+  plusSeconds?: number
+  /** The row of etcd-deploy to compare with, instead of the script by hand. */
+  against?: RowName
 }
 
-export function targetOf({ name, own, byHand }: LargeRow): { text: string; isMet: boolean } {
-  const { factor, plusSeconds = 0 } = targets[name]
+function targetsOn(link: LinkName): Partial<Record<RowName, Target>> {
   return {
-    text: `${factor} ×${plusSeconds === 0 ? '' : ` + ${plusSeconds} s`}`,
-    isMet: own.seconds.median <= factor * byHand.seconds.median + plusSeconds,
+    recover: { factor: 1, plusSeconds: link === 'vpn' ? 5 : 4 },
+    patient: { factor: 1, plusSeconds: 1, against: 'recover' },
+    restore: { factor: 1.5 },
+    leases: { factor: 2, against: 'restore' },
+    voters: { factor: 1.35 },
+    save: { factor: 1 },
+    inspect: { factor: 1.1 },
   }
+}
+
+/** Returns undefined if the row has no target, or if `all` lacks the row to compare with. */
+export function targetOf(row: LargeRow, all: readonly LargeRow[] = []): { text: string; isMet: boolean } | undefined {
+  const { name, link, megabytes, own, byHand } = row
+  const target = targetsOn(link)[name]
+  if (target === undefined) return undefined
+  const { factor, plusSeconds = 0, against } = target
+  const other = all.find((each) => each.name === against && each.link === link && each.megabytes === megabytes)
+  const base = against === undefined ? byHand : other?.own
+  return (
+    base && {
+      text: `${factor} ×${against === undefined ? '' : ` ${against}`}${plusSeconds === 0 ? '' : ` + ${plusSeconds} s`}`,
+      isMet: own.seconds.median <= factor * base.seconds.median + plusSeconds,
+    }
+  )
 }

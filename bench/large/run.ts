@@ -11,9 +11,18 @@ import { inventoryName, makeSite, type Site } from '../site.ts'
 import type { Bench } from '../situation.ts'
 import { ownCommand } from '../tools.ts'
 import { openWays, type Link } from '../ways.ts'
-import { snapshotOfSize } from './database.ts'
-import { firstWrite } from './first-write.ts'
-import { largeWorks, rowNames, type Cell, type LargeRow, type LargeWork, type LinkName, type RowName } from './rows.ts'
+import { isShape, snapshotOfSize } from './database.ts'
+import { firstWrite, readPatiently } from './first-write.ts'
+import {
+  largeWorks,
+  type mainWorks,
+  rowNames,
+  type Cell,
+  type LargeRow,
+  type LargeWork,
+  type LinkName,
+  type RowName,
+} from './rows.ts'
 
 export interface LargeCase {
   megabytes: number
@@ -37,13 +46,14 @@ interface Sample {
 /** Each tool restores the snapshot on reset hosts, and then does the other work with that cluster. */
 export async function measureLarge(about: LargeCase, bench: Bench): Promise<Omit<LargeRow, 'date' | 'program'>[]> {
   const { megabytes, link, works, rounds } = about
-  const snapshot = await snapshotOfSize(megabytes, bench.release)
+  const snapshot = await snapshotOfSize(megabytes, bench.release, works.find(isShape))
   const names = nodes.slice(0, 3)
   const ways = await openWays(names, links[link], bench.folder)
   // `inspect` needs no hosts.
   const needsHosts = works.some((work) => work !== 'inspect')
+  const needsRestore = needsHosts && !works.some(isShape)
   const wanted = largeWorks.filter((work) =>
-    work === 'restore' ? needsHosts : works.includes(work) && (work !== 'inspect' || link === 'local'),
+    work === 'restore' ? needsRestore : works.includes(work) && (work !== 'inspect' || link === 'local'),
   )
   const tools: Sample['tool'][] = bench.released === undefined ? ['own', 'byHand'] : ['own', 'byHand', 'released']
   const samples: Sample[] = []
@@ -82,8 +92,10 @@ interface Turn {
 
 async function samplesOf(turn: Turn): Promise<Sample[]> {
   const { tool, work, site } = turn
-  const dead = work === 'recover' ? site.ways.hosts.slice(1).map(({ name }) => name) : []
+  const dead = kindOf(work) === 'recover' ? site.ways.hosts.slice(1).map(({ name }) => name) : []
   for (const name of dead) await pauseHost(name)
+  const ended = new AbortController()
+  if (work === 'patient') await readPatiently(site, ended.signal)
   // The survivor notices that it has no quorum.
   if (dead.length > 0) await sleep(3000)
   const passedMiB = (): number | undefined => {
@@ -91,8 +103,7 @@ async function samplesOf(turn: Turn): Promise<Sample[]> {
     return bytes && (bytes.sent + bytes.received) / 2 ** 20
   }
   passedMiB()
-  const ended = new AbortController()
-  const writing = work === 'restore' || work === 'recover' ? firstWrite(site, ended.signal) : undefined
+  const writing = work === 'save' || work === 'inspect' ? undefined : firstWrite(site, ended.signal)
   const passedFirst = writing?.then(passedMiB)
   try {
     const { cost } = await measure(commandOf(turn), site.folder, 3_600_000).finally(() => ended.abort())
@@ -113,7 +124,7 @@ function commandOf({ tool, work, site, snapshot, link }: Turn): Command {
   const file = work === 'save' ? join(folder, 'saved.db') : snapshot
   if (tool === 'byHand')
     return {
-      args: [byHand, work, folder, file, ...ways.hosts.map(({ name, address }) => `${name}=${address}`)],
+      args: [byHand, kindOf(work), folder, file, ...ways.hosts.map(({ name, address }) => `${name}=${address}`)],
       env: { SSH_CONFIG: ways.sshConfig, RELEASE: release.folder, COMPRESSION: link === 'local' ? 'no' : 'yes' },
     }
   const inventory = ['-i', join(folder, inventoryName)]
@@ -121,9 +132,22 @@ function commandOf({ tool, work, site, snapshot, link }: Turn): Command {
     restore: ['snapshot', 'restore', file, '--yes', ...inventory],
     save: ['snapshot', 'save', file, ...inventory],
     inspect: ['snapshot', 'status', file],
-    recover: ['recover', '--gone', 'node2,node3', '--yes', ...inventory],
+    recover: ['recover', ...(work === 'unnamed' ? [] : ['--gone', 'node2,node3']), '--yes', ...inventory],
   }
-  return ownCommand(words[work], { folder, program: tool === 'released' ? site.released : undefined }, [])
+  const command = ownCommand(
+    words[kindOf(work)],
+    { folder, program: tool === 'released' ? site.released : undefined },
+    [],
+  )
+  if (work !== 'unnamed') return command
+  // The user has typed the answer already.
+  const line = command.args.map((word) => `'${word}'`).join(' ')
+  return { ...command, args: ['sh', '-c', 'echo y | script -qec "$0" /dev/null', line] }
+}
+
+function kindOf(work: LargeWork): (typeof mainWorks)[number] {
+  if (isShape(work)) return 'restore'
+  return work === 'patient' || work === 'unnamed' ? 'recover' : work
 }
 
 const byHand = join(import.meta.dirname, '../peers/by-hand.sh')

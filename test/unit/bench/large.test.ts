@@ -17,12 +17,17 @@ test('a later run replaces only the rows that it has measured', () => {
 })
 
 test.each([
-  ['recover', 19, true],
-  ['recover', 19.1, false],
-  ['voters', 13.1, false],
+  ['recover', 14, true],
+  ['recover', 14.1, false],
+  ['voters', 13.6, false],
   ['save', 10, true],
 ] as const)('%s in %d s against 10 s by hand meets its target: %s', (name, seconds, isMet) => {
-  expect(targetOf(row(name, 100, seconds)).isMet).toBe(isMet)
+  expect(targetOf(row(name, 100, seconds))?.isMet).toBe(isMet)
+})
+
+test('a restore with leases is compared with one without them', () => {
+  const plain = [row('restore', 100, 4), row('restore', 1000, 40)]
+  expect([8, 8.1].map((seconds) => targetOf(row('leases', 100, seconds), plain)?.isMet)).toEqual([true, false])
 })
 
 test('the text says how the time grows with the size', () => {
