@@ -107,7 +107,11 @@ function remarkRows(remark: Remark, indent: number, draw: Draw): string[] {
   const { kind, text, next } = widthOf(remark.text) > room ? withCommandApart(remark) : remark
   const rows = [text, ...(draw.isLast ? [] : next)]
     .flatMap((part) => wrap(remarkLine(part), room))
-    .map((part, index) => row(indent, [index === 0 ? signs[kind] : { text: ' ' }, piece(part)], undefined, draw))
+    .map((part, index) => {
+      // A path that is longer than a line must stay whole once it is printed for good.
+      const whole = { ...draw, width: draw.width + (draw.isLast ? Math.max(0, widthOf(part) - room) : 0) }
+      return row(indent, [index === 0 ? signs[kind] : { text: ' ' }, piece(part)], undefined, whole)
+    })
   return [...rows, ...adviceLines(draw.isLast ? next : []).map((line) => `${'  '.repeat(indent + 1)}${line}`)]
 }
 

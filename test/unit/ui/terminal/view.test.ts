@@ -33,6 +33,12 @@ function texts(screen: Partial<Screen> = {}): string[] {
   return seen(screen).map((line) => line.replace(/(\S) {3,}/g, '$1 | '))
 }
 
+test('a printed note keeps a path that is longer than a line', () => {
+  const path = `/${'directory/'.repeat(12)}saved.db`
+  at(0, { type: 'note', message: `snapshot saved: ${path}` })
+  expect(seen({ isLast: true })).toContain(`  ${path}`)
+})
+
 const wave = (number: number, what: string[], hosts = nodes): RunEvent => ({
   type: 'wave',
   number,
