@@ -21,11 +21,12 @@ const listWidth = 72
 /**
  * Stages, notes, warnings, failures and changes that stop a member are shown at once. The work between them is summed
  * up in one line for each set of hosts. After a failure, and for changes that no stage describes, that line lists all
- * work without shortening.
+ * work without shortening. A task that the controller repeats is named only once.
  */
 export function brief(): Brief {
   const done: Done[] = []
   const announced = new Set<string>()
+  const finishedTasks = new Set<string>()
   let withDiffs = false
   let isInStage = false
   let openChanges = 0
@@ -55,7 +56,9 @@ export function brief(): Brief {
       if (event.type === 'wave') openChanges = event.changes.length
       if (event.type === 'change-end') openChanges -= 1
       if (event.type === 'change-begin' && isShown(event)) announced.add(event.id)
-      if ('outcome' in event && event.outcome === 'done' && !announced.delete(event.id)) done.push(event)
+      const isRepeated = event.type === 'task-end' && finishedTasks.has(event.what)
+      if (event.type === 'task-end' && event.outcome === 'done') finishedTasks.add(event.what)
+      if ('outcome' in event && event.outcome === 'done' && !announced.delete(event.id) && !isRepeated) done.push(event)
       return { lines: linesBefore(event), isShown: isShown(event) }
     },
   }
