@@ -37,11 +37,15 @@ export function copiesIn(directory: string): Copies | undefined {
 /** The newest first. If several clusters copy into the directory, only those of this one. */
 export function copiedBackups(cluster: Cluster | Pick<Cluster, 'name'>, { directory, files }: Copies): CopiedBackup[] {
   const descriptions = new Map(files.filter((file) => file.endsWith('.info')).map((file) => [keyOf(file), file]))
+  const unprefixed = Map.groupBy(descriptions, ([key]) => backupName.exec(`${key}.db`)?.[2])
   const found = files.flatMap((file) => {
     const [, prefix, given] = backupName.exec(basename(file)) ?? []
     if (given === undefined) return []
-    // With `cp {file}`, the backup's name lacks the cluster prefix, but the name of its description has it.
-    const info = descriptions.get(keyOf(file)) ?? descriptions.get(`${cluster.name}-${given}`)
+    // With `cp {file}`, the backup's name lacks the cluster prefix, but the name of its description has it. The
+    // cluster of a drill has another name.
+    const [only, second] = prefix === undefined ? (unprefixed.get(given) ?? []) : []
+    const info =
+      descriptions.get(keyOf(file)) ?? descriptions.get(`${cluster.name}-${given}`) ?? (second ? undefined : only?.[1])
     const description = info === undefined ? undefined : descriptionIn(info)
     const facts = new Fields(description ?? '')
     const inFolder = description === undefined ? undefined : /^[0-9a-f]{8,16}$/.exec(basename(dirname(file)))?.[0]

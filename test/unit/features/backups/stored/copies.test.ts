@@ -26,6 +26,7 @@ test.each<[string, Record<string, string>, string[] | undefined]>([
   ['the data of a member', { 'member/snap/db': '' }, undefined],
   ['copies under {name}', { [`my-prod-${early}.db`]: '', [`my-prod-${early}.info`]: info }, [`${early} abc 7`]],
   ['copies under their own name', { [`${early}.db`]: '', [`my-prod-${early}.info`]: info }, [`${early} abc 7`]],
+  ['such copies in a drill with another name', { [`${early}.db`]: '', [`real-${early}.info`]: info.replace('my-prod', 'real') }, [`${early} abc 7`]],
   ['a description with CRLF', { [`${early}.db`]: '', [`${early}.info`]: info.replaceAll('\n', '\r\n') }, [`${early} abc 7`]],
   ['a description with a BOM and CR', { [`${early}.db`]: '', [`${early}.info`]: `\uFEFF${info.replaceAll('\n', '\r')}` }, [`${early} abc 7`]],
   ['a description that was cut off', { [`${early}.db`]: '', [`${early}.info`]: 'revision=7' }, [`${early} 0 0`]],
