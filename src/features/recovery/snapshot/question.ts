@@ -42,8 +42,7 @@ export async function askToReplace(situation: Situation, decision: Decision, sav
     ...(saved !== undefined && (await compare(saved, decision))),
   })
   const compares = `to see which keys change: ${suggest`backup fetch ${source.from}`}, then restore that file instead`
-  emit({ type: 'warning', message, ...(present.how === 'later download' && { next: [compares] }) })
-  for (const detail of details) emit({ type: 'note', message: detail })
+  emit({ type: 'warning', message, next: [...details, ...(present.how === 'later download' ? [compares] : [])] })
   warnOfV2Keys(session, observed)
   if (!(await ask.typed(questionOf(situation, decision), cluster.name, '--yes'))) throw notConfirmed()
 }
