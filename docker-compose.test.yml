@@ -1,5 +1,5 @@
 # The lab: real hosts (Debian 12, systemd, sshd) for the demo and the integration tests.
-# `npm run lab -- up` builds their image and adds test/lab/cgroup-v1.yml or cgroup-v2.yml, whichever this machine needs.
+# This file does not start alone. `npm run lab -- up` builds their image and adds test/lab/cgroup-v1.yml or cgroup-v2.yml, whichever this machine needs.
 # Its variables are test/lab/hosts.ts's: several labs may stand side by side.
 x-host: &host
   image: $LAB_IMAGE

@@ -17,8 +17,6 @@ const requests: Request[] = [
   { command: 'member remove', node: 'node3' },
   { command: 'start' },
   { command: 'keys restore' },
-  { command: 'recover' },
-  { command: 'snapshot restore --replace' },
   { command: 'member add', node: 'node5' },
   { command: 'rotate-certs --if-expiring' },
   { command: 'certs revoke' },
@@ -45,10 +43,7 @@ function during(request: Request): string {
   const admitted = operations.filter((name) => !['refuse', 'resume'].includes(does(name)))
   if (does('snapshot restore') !== 'refuse') throw new Error(`${request.command} runs during a restore`)
   if (admitted.length < operations.length) return admitted.map((name) => `\`${name}\``).join(', ')
-  const inLarge =
-    admit(request, { ...recordOf('snapshot restore'), args: { onHost: 'node1' } }, stateOf).does !== 'refuse'
-  const restore = inLarge ? 'the restore of a [small database](large-databases.md)' : 'a restore'
-  return `any operation but ${restore}${does('upgrade') === 'end' ? ', and ends all but a CA rotation and `tls enable`' : ''}`
+  return 'any operation but a restore'
 }
 
 function recordOf(name: string) {

@@ -50,7 +50,7 @@ export const allowOldAuth =
 export const allowOldLocks =
   'restore all leases and their keys unchanged, also outdated locks, and do not wait for Vault to step down'
 export const allowOldPassword = 'set a password of a user again although it was replaced'
-export const allowDowntime = 'continue even if the cluster loses its quorum temporarily'
+export const allowDowntime = 'restart a member although clients are not served meanwhile, as with one or two members'
 export const allowUndelivered =
   'continue even if these machines of clients cannot get their certificates (names, separated by commas)'
 export const noSnapshot = 'save no snapshot before the first change'

@@ -29,10 +29,11 @@ export function addMember(root: Command, end: (code: ExitCode) => void): void {
     'member remove node3',
     'member remove node3 --yes',
     'member remove 8e9e05c52164694d',
+    'member remove 10.0.0.3',
     'member remove node3 --abort',
   ])
     .description('remove a member permanently, also from the inventory; its data is renamed, not deleted')
-    .argument('<node>', 'node of the inventory; for a member without one, its name in etcd or its ID')
+    .argument('<node>', 'node of the inventory; else its name or ID in etcd, or the address of a host that has left')
     .option('--abort', abort)
     .option('--no-snapshot', noSnapshot)
     .option('--use-backup', useBackup)

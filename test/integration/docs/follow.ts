@@ -3,6 +3,7 @@ import { expect } from 'vitest'
 import { commandLines } from '../../docs/command-lines.ts'
 import type { Ran } from '../../lab/process.ts'
 import type { Reader } from './reader.ts'
+import { expectShown, type Shown } from './shown-output.ts'
 
 /** Describes how to run a command of a page. Without a description it runs unchanged and must exit with 0. */
 export interface Step {
@@ -13,6 +14,8 @@ export interface Step {
   /** Returns the command to run instead, if the lab lacks something, or if the command asks a question. */
   typed?(command: string): string | Promise<string>
   code?: number
+  /** Runs the command on a terminal, and compares its output with that on the page. */
+  shows?: Shown
   after?(ran: Ran): unknown
 }
 
@@ -38,8 +41,9 @@ export async function follow(
     await step.before?.()
     const named = names.reduce((command, [name, here]) => command.replaceAll(name, here), text)
     const typed = (await step.typed?.(named)) ?? named
-    const ran = await reader.type(typed)
+    const ran = await reader.type(typed, step.shows && (step.shows.answers ?? []))
     expect(ran.code, `${page}:${line} ${typed}\n${ran.stdout}\n${ran.stderr}`).toBe(step.code ?? 0)
+    if (step.shows !== undefined) expectShown(page, step.shows, ran.stdout)
     await step.after?.(ran)
   }
 }

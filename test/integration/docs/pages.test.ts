@@ -7,6 +7,7 @@ import { newSite } from '../support/site.ts'
 import { addresses } from './addresses.ts'
 import { auth } from './auth.ts'
 import { certificates } from './certificates.ts'
+import { emergencies } from './emergencies.ts'
 import { everyDay } from './every-day.ts'
 import { outdated } from './follow.ts'
 import { guides } from './guides.ts'
@@ -25,6 +26,7 @@ test('every page with commands is followed, and no expectation is about a comman
     addresses,
     auth,
     certificates,
+    emergencies,
     everyDay,
     guides,
     members,

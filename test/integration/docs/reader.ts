@@ -2,6 +2,7 @@ import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
+import { onTerminal } from '../../instruments/on-terminal.ts'
 import { stateFiles } from '../../lab/lab.ts'
 import { run, type Ran } from '../../lab/process.ts'
 import type { Site } from '../support/site.ts'
@@ -13,7 +14,18 @@ export interface Reader {
   bin: string
   /** Creates the home directory. The lab must be running. */
   moveIn(): void
-  type(line: string): Promise<Ran>
+  /** With `answers`, the line runs on a terminal, and `stdout` is its screen. */
+  type(line: string, answers?: readonly string[]): Promise<Ran>
+}
+
+export async function typeLine(
+  line: string,
+  place: { cwd: string; env: Record<string, string | undefined> },
+  answers?: readonly string[],
+): Promise<Ran> {
+  if (answers === undefined) return run('/bin/sh', ['-c', line], { ...place, timeoutMs: 180_000 })
+  const terminal = onTerminal(line, { ...place, answers })
+  return { code: await terminal.ended, stdout: terminal.screen(), stderr: '' }
 }
 
 const program = fileURLToPath(import.meta.resolve('../../../bin/etcd-deploy.js'))
@@ -43,6 +55,6 @@ export function readerAt({ folder }: Site): Reader {
       // If jq is missing, the test only checks that there is some input.
       writeFileSync(join(standIns, 'jq'), '#!/bin/sh\nexec grep .\n', { mode: 0o755 })
     },
-    type: (line) => run('/bin/sh', ['-c', line], { cwd: folder, env, timeoutMs: 180_000 }),
+    type: (line, answers) => typeLine(line, { cwd: folder, env }, answers),
   }
 }

@@ -8,7 +8,7 @@ import { hostOutput } from '../../lab/lab.ts'
 import { sshCommand } from '../../lab/ssh.ts'
 import type { Site } from '../support/site.ts'
 import { beginWithReadme } from './every-day.ts'
-import { agreed, type Followed } from './follow.ts'
+import type { Followed } from './follow.ts'
 import type { Reader } from './reader.ts'
 
 const lostHosts = { untried: 'recover.test.ts runs it, with hosts that have lost their power' }
@@ -31,7 +31,10 @@ export function restores(site: Site, reader: Reader): Record<string, Followed> {
             await hostOutput('node1', 'etcdctl put kept yes')
           },
         },
-        'etcd-deploy snapshot restore --replace backup.db': agreed,
+        'etcd-deploy snapshot restore --replace backup.db': {
+          before: () => hostOutput('node1', 'etcdctl put kept changed; etcdctl put later yes'),
+          shows: { name: 'replace', answers: ['prod'], keep: /^(⚠ all writes|The restore|Type )/ },
+        },
         "ssh deploy@10.0.0.1 'sudo cat /var/lib/etcd/member.2026-12-17T180300Z/snap/db' > node1.db": {
           typed: async (command) => {
             const folder = await hostOutput('node1', 'cd /var/lib/etcd; ls -d member.* | tail -1')

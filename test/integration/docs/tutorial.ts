@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { expect } from 'vitest'
 
 import { root } from '../../docs/pages.ts'
-import { run, type Ran } from '../../lab/process.ts'
-import { agreed, type Followed } from './follow.ts'
-import type { Reader } from './reader.ts'
+import type { Ran } from '../../lab/process.ts'
+import type { Followed } from './follow.ts'
+import { typeLine, type Reader } from './reader.ts'
 
 export const tutorialPage = 'docs/tutorial.md'
 
@@ -28,12 +28,14 @@ export function tutorial({ folder }: { folder: string }): Record<typeof tutorial
         'etcd-deploy up': [
           {},
           { after: ({ stdout, stderr }) => expect(stdout + stderr).toContain('Nothing to change') },
-          { code: 3, after: ({ stderr }) => expect(stderr).toContain('etcd-deploy member replace node2') },
+          { code: 3, shows: { name: 'refused-up', keep: /^✖ node2/ } },
         ],
         [readShop]: { after: hasFruit },
-        'etcd-deploy keys log /shop/': { after: ({ stdout }) => expect(stdout).toMatch(/deleted 2 keys +3 /) },
+        'etcd-deploy keys log /shop/': { shows: { name: 'tutorial-log', keep: /^(revision|REVISION|\d)/ } },
         'etcd-deploy keys diff /shop/ --revision 3': { code: 4 },
-        'etcd-deploy keys restore /shop/ --revision 3': agreed,
+        'etcd-deploy keys restore /shop/ --revision 3': {
+          shows: { name: 'tutorial-restore', answers: ['y'], keep: /^(restore to|Write |· )/ },
+        },
         'etcd-deploy keys get /shop/pears': { after: ({ stdout }) => expect(stdout).toBe('5') },
         'npm run demo -- --down': { untried: 'other tests need the lab' },
       },
@@ -49,10 +51,10 @@ export function readerOfClone(folder: string): Pick<Reader, 'type'> {
   // Each line gets a new shell.
   const aliases: string[] = []
   return {
-    type: (line) => {
+    type: (line, answers) => {
       const script = [...aliases, line].join('\n')
       if (line.startsWith('alias ')) aliases.push(line)
-      return run('/bin/sh', ['-c', script], { cwd: folder, timeoutMs: 180_000 })
+      return typeLine(script, { cwd: folder, env: {} }, answers)
     },
   }
 }

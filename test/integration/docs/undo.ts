@@ -9,8 +9,6 @@ import { agreed, type Followed } from './follow.ts'
 import type { Reader } from './reader.ts'
 
 export function undo(site: Site, reader: Reader): Record<string, Followed> {
-  let revision = ''
-  const atRevision = (command: string): string => command.replace('5120', revision)
   const count = async (): Promise<number> =>
     Number(await hostOutput('node1', 'etcdctl get /apisix/ --prefix --keys-only | grep -c . || :'))
   return {
@@ -18,14 +16,11 @@ export function undo(site: Site, reader: Reader): Record<string, Followed> {
       steps: {
         'etcd-deploy keys log /apisix/': {
           before: () => deleteRoutes(site, reader),
-          after({ stdout }) {
-            expect(stdout).toMatch(/deleted 20 keys ! +\d+ +\/apisix\/routes\/…/)
-            revision = /--revision (\d+)/.exec(stdout)?.[1] ?? ''
-          },
+          shows: { name: 'log', keep: /^(revision|REVISION|\d)/ },
         },
-        'etcd-deploy keys diff /apisix/ --revision 5120': { typed: atRevision, code: 4 },
-        'etcd-deploy keys restore /apisix/ --revision 5120': {
-          typed: (command) => `${atRevision(command)} --yes`,
+        'etcd-deploy keys diff /apisix/ --revision 2': { code: 4 },
+        'etcd-deploy keys restore /apisix/ --revision 2': {
+          shows: { name: 'restore-keys', answers: ['y'], keep: /^(restore to|Write |the previous|· )/ },
           after: async () => expect(await count()).toBe(20),
         },
         'etcd-deploy keys restore --undo .etcd-deploy/snapshots/prod-keys-2026-03-01T13-07-45-120Z.undo': {

@@ -1,10 +1,9 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { join } from 'node:path'
 
 import { expect, onTestFinished, test } from 'vitest'
 
 import { etcdApi } from '../../instruments/etcd-api.ts'
+import { onTerminal } from '../../instruments/on-terminal.ts'
 import { buildReleasedProgram, hasReleasedCommits } from '../../instruments/released-program.ts'
 import { program } from '../../instruments/run-cli.ts'
 import { hostOutput, pauseHost, unpauseHost, type NodeName } from '../../lab/lab.ts'
@@ -13,7 +12,6 @@ import { expectEqualVoters, makeLarge } from '../support/large-database.ts'
 import { nodesInFile, untilLeaderless } from '../support/lost-hosts.ts'
 import { expectEnd, runHeld } from '../support/restores.ts'
 import { eventsOf, eventText, expectDone } from '../support/run-events.ts'
-import type { Site } from '../support/site.ts'
 import { clusterOn, keysOn, long, lost, put, recover, statusOf, three } from './lost-quorum.ts'
 
 // The new data is built beside the old, and the old cluster ends only afterwards.
@@ -104,10 +102,11 @@ test('a host that answers during the wait or the question gets its cluster back'
 
   site.edit({ ssh })
   wake = await freeze(lost)
-  const terminal = onTerminal(site, 'recover')
-  await expect.poll(terminal.screen, { timeout: 60_000 }).toMatch(/dead or switched off\? \[y\/N\]/)
+  const terminal = onTerminal(`'${process.execPath}' '${program}' recover`, { cwd: site.folder, env: site.env })
+  onTestFinished(() => terminal.kill())
+  await expect.poll(() => terminal.screen(), { timeout: 60_000 }).toMatch(/dead or switched off\? \[y\/N\]/)
   await wake()
-  expect(await terminal.ended, terminal.screen()).toEqual([3, null])
+  expect(await terminal.ended, terminal.screen()).toBe(3)
   expect(terminal.screen()).toContain('answered after all')
   await expectOldCluster()
 })
@@ -156,13 +155,4 @@ async function freeze(hosts: readonly NodeName[]): Promise<() => Promise<unknown
   await Promise.all(hosts.map(pauseHost))
   await untilLeaderless('node1')
   return wake
-}
-
-function onTerminal({ folder, env }: Site, command: string): { screen(): string; ended: Promise<unknown> } {
-  const line = `stty cols 300; '${process.execPath}' '${program}' ${command}`
-  const child = spawn('script', ['-qec', line, '/dev/null'], { cwd: folder, env: { ...process.env, ...env } })
-  onTestFinished(() => void child.kill('SIGKILL'))
-  let screen = ''
-  child.stdout.on('data', (text) => (screen += String(text)))
-  return { screen: () => screen, ended: once(child, 'exit') }
 }

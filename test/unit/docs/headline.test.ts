@@ -5,10 +5,8 @@ import { read } from '../../docs/pages.ts'
 
 test("README's headline has the totals of the published benchmark", () => {
   const own = measured.rows.filter(({ work }) => !work.startsWith('restart by'))
-  const total = (key: 'requests' | 'failed' | 'cancelledWatches' | 'lostLeases'): number =>
-    own.reduce((sum, { direct }) => sum + direct[key], 0)
-  expect(total('cancelledWatches') + total('lostLeases')).toBe(0)
-  expect(read('README.md')).toContain(
-    `no watch or lease, and ${total('failed')} of ${total('requests').toLocaleString('en')} requests`,
-  )
+  const others = measured.rows.filter((row) => !own.includes(row)).map(({ direct }) => direct.cancelledWatches)
+  expect(own.map(({ direct }) => direct.cancelledWatches + direct.lostLeases)).toEqual(own.map(() => 0))
+  expect(read('README.md')).toContain('lost no watch or lease')
+  expect(read('README.md')).toContain(`cancelled ${Math.min(...others)} to ${Math.max(...others)} watches`)
 })

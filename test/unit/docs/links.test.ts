@@ -19,7 +19,8 @@ test('another page links to every page', () => {
 
 test('the index lists every guide', () => {
   const index = 'docs/README.md'
-  const listed = [index, ...linksOf(index).map(({ text }) => pathOf(index, text))]
+  const forContributors = ['docs/releasing.md', 'docs/recovery-states.md']
+  const listed = [index, ...forContributors, ...linksOf(index).map(({ text }) => pathOf(index, text))]
   const others = pages.filter((page) => dirname(page) === 'docs' && !listed.includes(page))
   expect(others).toEqual([])
 })
