@@ -10,6 +10,7 @@ import type { Cluster, NodeName, RevealSecret } from '#inventory/model.ts'
 import type { DesiredLogin } from '#login/desired-login.ts'
 import type { ProbeOf } from '#observe/probe/parsed.ts'
 import type { ObservedHost, ObservedState } from '#observe/state.ts'
+import { isRestore } from '#preflight/typed-operation.ts'
 import type { Scope } from './scope.ts'
 
 /** How a command changes the cluster, if not as `up` does. */
@@ -78,4 +79,9 @@ export interface ProviderOptions extends ChangeRun {
   login?: DesiredLogin | undefined
   /** The operation record beside the inventory. */
   recorded?: OperationRecord | undefined
+}
+
+/** Also true for the later stages of a restore through one member, which have no data to restore. */
+export function isPartOfRestore({ operation, restores }: ClusterChange): boolean {
+  return restores !== undefined || [operation ?? []].flat().some((name) => isRestore({ name }))
 }

@@ -15,10 +15,9 @@ import { checkStartQuorum } from '#preflight/quorum/start.ts'
 import { quotaProblems } from '#preflight/quota.ts'
 import { releaseProblems } from '#preflight/releases/problems.ts'
 import { requiredUnitProblems } from '#preflight/required-units.ts'
-import { isRestore } from '#preflight/typed-operation.ts'
 import { checkUnfinished, unfinishedOperation } from '#preflight/unfinished.ts'
 import { writtenProblems } from '#preflight/written-settings.ts'
-import type { ProviderOptions } from './cluster-change.ts'
+import { isPartOfRestore, type ProviderOptions } from './cluster-change.ts'
 
 interface PkiFacts {
   store: PkiStore | undefined
@@ -50,7 +49,7 @@ export function clusterProblems(
         on,
         command: on === undefined ? change.narrowable : undefined,
         keepsFiles: !checks.has('new files'),
-        ownsData: [operation ?? []].flat().some((name) => isRestore({ name })),
+        ownsData: isPartOfRestore(change),
         isRestore: change.restores !== undefined,
         joins,
         leaves: change.leaves?.name,

@@ -28,7 +28,7 @@ import { guard } from '#preflight/quorum/restart.ts'
 import type { StoredState } from '#state/state.ts'
 import { additionsOfFeatures } from '../feature.ts'
 import type { Session } from '../session.ts'
-import type { ChangeRun, ProviderOptions } from './cluster-change.ts'
+import { isPartOfRestore, type ChangeRun, type ProviderOptions } from './cluster-change.ts'
 import { clusterProblems, withoutRemoved } from './cluster-problems.ts'
 import { fittingFormation } from './fitting-formation.ts'
 import { someMembers, wholeInventory } from './scope.ts'
@@ -303,6 +303,6 @@ function clusterOf({ cluster, leaves, clusterDuring }: ProviderOptions): Cluster
 function pkiOf(options: ProviderOptions, state: StoredState): ClusterPki {
   const replacesRevoked = options.scope.writes.includes('inventory')
   const isFirstUp = options.restores === undefined && options.operation === undefined
-  const isRecovery = options.restores !== undefined
+  const isRecovery = isPartOfRestore(options)
   return new ClusterPki({ ...options, state, cluster: clusterOf(options), replacesRevoked, isFirstUp, isRecovery })
 }

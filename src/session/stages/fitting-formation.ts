@@ -15,7 +15,7 @@ import { checkEndedMembers } from '#preflight/members/ended.ts'
 import { membershipProblems, versionProblems } from '#preflight/members/membership.ts'
 import { notFormed } from '#preflight/not-bootstrapped.ts'
 import { checkUnshared } from '#preflight/unshared.ts'
-import type { ProviderOptions } from './cluster-change.ts'
+import { isPartOfRestore, type ProviderOptions } from './cluster-change.ts'
 
 interface Facts {
   cluster: Cluster
@@ -63,8 +63,8 @@ export async function fittingFormation(
 
 /** Repairs and unattended renewals must not fail for it, and neither must an `up` that has nothing to change. */
 function needsSharing(change: ProviderOptions, purpose: Facts['purpose']): boolean {
-  const { scope, restores, joins, leaves, renewal } = change
-  const isRepair = (restores ?? joins ?? leaves) !== undefined
+  const { scope, joins, leaves, renewal } = change
+  const isRepair = isPartOfRestore(change) || (joins ?? leaves) !== undefined
   const isUnattended = renewal?.lastThird === true || renewal?.withinDays !== undefined
   if (!scope.writes.includes('files') || isRepair || isUnattended) return false
   return !scope.writes.includes('inventory') || purpose === 'apply'
