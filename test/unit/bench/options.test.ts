@@ -8,7 +8,7 @@ test('without options everything but the slowest parts is measured', () => {
     only: parts.filter((part) => part !== 'thin'),
     rttMs: [0, 100],
     peers: ['shell', 'shell packed', 'ansible', 'pyinfra'],
-    megabytes: [100, 1000],
+    megabytes: [25, 100, 1000],
     links: ['local', 'vpn'],
     publishes: true,
   })
