@@ -7,8 +7,7 @@ import { shellFile } from '#base/shell-file.ts'
 import { sealed } from '../../../../unit/etcd/bbolt-file.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../../../unit/steps/local-script.ts'
 
-const script = (name: string): string =>
-  shellFile(import.meta.url, `../../../../../src/features/recovery/on-hosts/${name}.sh`)
+const script = (path: string): string => shellFile(import.meta.url, `../../../../../src/${path}.sh`)
 
 describe.skipIf(process.platform !== 'linux')('on a host', () => {
   test('a database is found after its directory was renamed, and not that of the next member', async (context) => {
@@ -23,7 +22,7 @@ describe.skipIf(process.platform !== 'linux')('on a host', () => {
     renameSync(join(data, 'member'), join(data, 'member.2026-01-02T000000Z'))
     for (const folder of ['member', 'member.2026-01-01T000000Z', 'member.2030-01-01T000000Z']) put(folder)
     const find = async (...args: string[]) =>
-      (await runHere({ text: script('find-file'), args: [...args, data] })).stdout
+      (await runHere({ text: script('observe/data/find-file'), args: [...args, data] })).stdout
     expect(await find(path, inode)).toBe(`${inode} 4 ${data}/member.2026-01-02T000000Z/snap/db\n`)
     expect(await find(join(data, 'backup.db'), '')).toBe('')
   })
@@ -33,7 +32,7 @@ describe.skipIf(process.platform !== 'linux')('on a host', () => {
     const bytes = sealed(Buffer.alloc(17 * 2 ** 20))
     const verify = async (): Promise<number> => {
       writeFileSync(file, bytes)
-      return (await runHere({ text: script('../../../snapshots/verify-checksum'), args: [file] })).code
+      return (await runHere({ text: script('snapshots/verify-checksum'), args: [file] })).code
     }
     expect(await verify()).toBe(0)
     bytes[9000] = 1
@@ -48,7 +47,7 @@ describe.skipIf(process.platform !== 'linux')('on a host', () => {
     const folder = await temporaryFolder(context.onTestFinished)
     await putPrograms(folder, { etcdutl })
     const tool = join(folder, 'etcdutl')
-    const found = await runHere({ text: script('examine-database'), args: [tool, '', tool] })
+    const found = await runHere({ text: script('features/recovery/on-hosts/examine-database'), args: [tool, '', tool] })
     expect({ ...found, stderr: found.stderr.replace(/\n*$/, '\n') }).toMatchObject(result)
   })
 })
