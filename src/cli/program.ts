@@ -1,6 +1,7 @@
 import { Command } from '@commander-js/extra-typings'
 
 import { useFeatures } from '#base/feature-list.ts'
+import { manual } from '#base/manual.ts'
 import { suggestFor } from '#base/suggest.ts'
 import { allFeatures } from '#features/all.ts'
 import { examples } from '#session/command-options.ts'
@@ -17,6 +18,7 @@ export function program(version: string, end: (code: number) => void): Command {
     .version(version, '-V, --version', 'print the version')
     .exitOverride()
     .showHelpAfterError('(etcd-deploy --help lists the commands)')
+    .addHelpText('after', () => `\nManual: ${manual('docs/README.md')}`)
     .addHelpText(
       'after',
       examples(['up inventory.ts', 'status', 'plan --detailed-exitcode', 'snapshot save backup.db']),

@@ -16,6 +16,7 @@ export interface InitOptions extends CommonOptions {
   etcd?: string
   nodes?: string
   sshUser?: string
+  sshPort?: string
   sshKey?: string
   sshSudo?: string
   tls?: string
@@ -37,19 +38,23 @@ export interface Answering {
 export type Raw = Record<string, unknown>
 
 interface Question {
-  option: 'cluster' | 'etcd' | 'nodes' | 'sshUser' | 'sshKey' | 'sshSudo' | 'tls'
-  words: string
+  option: 'cluster' | 'etcd' | 'nodes' | 'sshUser' | 'sshPort' | 'sshKey' | 'sshSudo' | 'tls'
+  /** Without them, it is never asked, and only a flag gives the value. */
+  words?: string
   path: readonly string[]
   /** Describes the default. Without it, the answer is required. */
   otherwise?: string
+  /** The answer that Enter gives to a required question. */
+  offered?: string
   read?(text: string, file: string): unknown
 }
 
 const questions: readonly Question[] = [
   { option: 'cluster', words: 'Name of the cluster', path: ['cluster'] },
-  { option: 'etcd', words: 'Full version of etcd, such as 3.6.18', path: ['version'] },
+  { option: 'etcd', words: 'Full version of etcd', path: ['version'], offered: '3.6.18' },
   { option: 'nodes', words: 'Addresses of the nodes, or NAME=ADDRESS', path: ['nodes'], read: nodesIn },
   { option: 'sshUser', words: 'SSH user', path: ['ssh', 'user'], otherwise: 'the same as ssh' },
+  { option: 'sshPort', path: ['ssh', 'port'], otherwise: 'the same as ssh', read: portIn },
   {
     option: 'sshKey',
     words: 'Private key',
@@ -77,7 +82,7 @@ export async function answersOf(options: InitOptions, context: Answering): Promi
 }
 
 async function answered(raw: Raw, question: Question, options: InitOptions, context: Answering): Promise<Raw> {
-  const { option, words, otherwise } = question
+  const { option, words, otherwise, offered } = question
   const given = options[option]
   if (given !== undefined) {
     const next = withAnswer(raw, question, given, context)
@@ -85,11 +90,11 @@ async function answered(raw: Raw, question: Question, options: InitOptions, cont
     throw usageError(`${flagOf(option)}: ${next}`)
   }
   const { ask, print } = context
-  if (ask === undefined || (options.yes === true && otherwise !== undefined)) return raw
+  if (ask === undefined || words === undefined || (options.yes === true && otherwise !== undefined)) return raw
+  const byEnter = otherwise ?? offered
   for (;;) {
-    const answer = (
-      await ask.text(otherwise === undefined ? words : `${words} (Enter: ${otherwise})`, flagOf(option))
-    ).trim()
+    const typed = await ask.text(byEnter === undefined ? words : `${words} (Enter: ${byEnter})`, flagOf(option))
+    const answer = typed.trim() || (offered ?? '')
     if (answer === '' && otherwise !== undefined) return raw
     const next = answer === '' ? 'an answer is required' : withAnswer(raw, question, answer, context)
     if (typeof next === 'object') return next
@@ -118,6 +123,11 @@ function keyPath(path: string, file: string): string {
   if (path.startsWith('~') || isAbsolute(path)) return path
   const fromInventory = relative(dirname(file), resolve(path))
   return fromInventory.startsWith('.') ? fromInventory : `./${fromInventory}`
+}
+
+/** The inventory's own check refuses any other text. */
+function portIn(answer: string): unknown {
+  return /^\d+$/.test(answer) ? Number(answer) : answer
 }
 
 function sudoIn(answer: string): unknown {

@@ -4,6 +4,7 @@ import { dirname, join, relative, resolve } from 'node:path'
 import { cosmiconfig } from 'cosmiconfig'
 
 import { exitCode, usageError, DeployError } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import { suggestAsIs, typedWithInventory } from '#base/suggest.ts'
 import { loadJson } from './loading/json.ts'
 import { importsOf, loadModule } from './loading/module.ts'
@@ -77,7 +78,10 @@ export async function readInventory(path: string): Promise<Loaded> {
     if (/\.([mc]?[jt]s|json)$/i.test(file) && !isFolder)
       throw usageError(`${file} has capitals in its extension`, 'rename it, so that the extension is in lower case')
     if (isFolder) throw usageError(`${file} is a directory: name the inventory in it`)
-    throw usageError(`${file} is not an inventory: a TypeScript, JavaScript or JSON file (.ts, .mts, .js, .mjs, .json)`)
+    throw usageError(
+      `${file} is not an inventory: a TypeScript, JavaScript or JSON file (.ts, .mts, .js, .mjs, .json)`,
+      `to take the nodes from an inventory of Ansible, copy ${manual('docs/examples/ansible/inventory.ts')}`,
+    )
   }
   const result = await explorer()
     .load(file)

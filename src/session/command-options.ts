@@ -59,6 +59,7 @@ export const useBackup = 'instead of downloading that snapshot, use a backup of 
 export const sharedState =
   'share pki/ through the hosts: yes, no (default), or the source of its passphrase: prompt, env:NAME or file:PATH'
 export const sshUser = 'SSH user (default: the same as ssh)'
+export const sshPort = 'SSH port (default: the same as ssh)'
 export const sshKey = 'private key (default: the keys of your SSH agent and the default keys in ~/.ssh)'
 export const sshSudo =
   'use sudo: yes (without password), no, or the source of its password: prompt, env:NAME or file:PATH'

@@ -19,6 +19,7 @@ export function durationText(durationMs: number): string {
 /** Formats the age of something old in its largest unit: `5 minutes`, `3 hours`, `12 days`. */
 export function ageText(seconds: number): string {
   const minutes = Math.floor(seconds / 60)
+  if (minutes === 0) return countText(Math.floor(seconds), 'second')
   if (minutes < 120) return countText(minutes, 'minute')
   const hours = Math.floor(minutes / 60)
   return hours < 48 ? countText(hours, 'hour') : countText(Math.floor(hours / 24), 'day')

@@ -1,6 +1,6 @@
 import { notRun, type Outcome } from './run-trials.ts'
 
-/** `about` names the release of etcd and the machine. */
+/** `about` names the commit, the release of etcd and the machine. */
 export function pageText(outcomes: readonly Outcome[], about: readonly string[]): string {
   const failed = outcomes.filter(({ failure }) => failure !== undefined).length
   const [chains, others] = [outcomes.filter(isChain), outcomes.filter((each) => !isChain(each))]

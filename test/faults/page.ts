@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { machineLines } from '../gate/where-run.ts'
+import { commitNow, machineLines } from '../gate/where-run.ts'
 import { run } from '../lab/process.ts'
 import { newestRelease } from '../lab/releases/prepare.ts'
 import { pageText } from './page-text.ts'
@@ -11,7 +11,11 @@ const root = join(import.meta.dirname, '../..')
 const page = 'docs/faults.md'
 
 export async function writePage(outcomes: readonly Outcome[]): Promise<void> {
-  const about = [`etcd ${(await newestRelease()).version}`, ...(await machineLines())]
+  const about = [
+    `etcd-deploy at commit \`${await commitNow()}\``,
+    `etcd ${(await newestRelease()).version}`,
+    ...(await machineLines()),
+  ]
   writeFileSync(join(root, page), pageText(outcomes, about))
   await run(join(root, 'node_modules/.bin/oxfmt'), [page], { cwd: root })
   console.log(`Written to ${page}`)

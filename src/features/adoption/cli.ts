@@ -3,6 +3,7 @@ import { InvalidArgumentError, type Command } from '@commander-js/extra-typings'
 import type { ExitCode } from '#base/errors.ts'
 import {
   sshUser,
+  sshPort,
   sshKey,
   sshSudo,
   abort,
@@ -41,6 +42,7 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
       'where etcd and etcdctl come from: a tarball, a directory, the URL of a mirror, installed:DIRECTORY, source or official (default)',
     )
     .option('--ssh-user <name>', sshUser)
+    .option('--ssh-port <number>', sshPort)
     .option('--ssh-key <file>', sshKey)
     .option('--ssh-sudo <how>', sshSudo)
     .option(

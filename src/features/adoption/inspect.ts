@@ -28,7 +28,7 @@ import { surveyCluster, type Survey, type Surveying } from './survey/survey.ts'
 
 export interface InspectOptions extends Pick<
   InitOptions,
-  'cluster' | 'state' | 'sshUser' | 'sshKey' | 'sshSudo' | 'json' | 'verbose' | 'yes' | 'acceptNewHostKeys'
+  'cluster' | 'state' | 'sshUser' | 'sshPort' | 'sshKey' | 'sshSudo' | 'json' | 'verbose' | 'yes' | 'acceptNewHostKeys'
 > {
   out?: string
   /** `NAME=ADDRESS,…`: the SSH addresses of members. */

@@ -3,6 +3,7 @@ import type { Command } from '@commander-js/extra-typings'
 import type { ExitCode } from '#base/errors.ts'
 import {
   sshUser,
+  sshPort,
   sshKey,
   sshSudo,
   allowOldPassword,
@@ -30,6 +31,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
     .option('--etcd <version>', 'full version of etcd, such as 3.6.18')
     .option('--nodes <list>', 'addresses, or NAME=ADDRESS, separated by spaces or commas')
     .option('--ssh-user <name>', sshUser)
+    .option('--ssh-port <number>', sshPort)
     .option('--ssh-key <file>', sshKey)
     .option('--ssh-sudo <how>', sshSudo)
     .option('--tls <mode>', 'mutual, server or off (default: mutual)')

@@ -28,7 +28,7 @@ test('the first up names the expiry, and maintain is silent while nothing is due
   const up = await site.run('up')
   expect(notesOf(up), eventText(up)).toMatch(/expire on \d{4}-\d\d-\d\d\n.*etcd-deploy maintain --install.*$/)
   expect(await plainly('maintain', '--every', '6h')).toMatchObject({ code: 0, stdout: '', stderr: '' })
-  expect((await plainly('status')).stdout).toMatch(/last maintain 0 minutes ago on \S+: done · every 6h/)
+  expect((await plainly('status')).stdout).toMatch(/last maintain \d+ seconds? ago on \S+: done · every 6h/)
 })
 
 test('a dry run shows what is due, and a real one gives way to another run', async () => {

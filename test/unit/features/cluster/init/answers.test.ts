@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest'
 import type { DeployError } from '#base/errors.ts'
 import { answersOf, type InitOptions } from '#editing/answers.ts'
 import { examineInventory } from '#inventory/resolve.ts'
+import { releaseProblems } from '#preflight/releases/problems.ts'
 
 const file = '/srv/prod/inventory.ts'
 
@@ -110,6 +111,14 @@ describe('without a terminal', () => {
     expect((await answers({ ...needed, sshKey: key })).raw).toMatchObject({ ssh: { key: written } })
   })
 
+  test('the SSH port is written as a number', async () => {
+    expect((await answers({ ...needed, sshPort: '2222' })).raw).toMatchObject({ ssh: { port: 2222 } })
+  })
+
+  test.for(['0', '70000', 'ssh', '22x'])('the SSH port %s is refused', async (sshPort) => {
+    await expect(answers({ ...needed, sshPort })).rejects.toThrow(/^--ssh-port: /)
+  })
+
   test('the path of a key is written relative to the inventory', async () => {
     const { raw } = await answers({ ...needed, sshKey: 'id' })
     const { key } = raw['ssh'] as { key: string }
@@ -126,6 +135,11 @@ describe('on a terminal', () => {
     expect(asked.at(-1)).toBe('TLS: mutual, server or off (Enter: mutual)')
   })
 
+  test('Enter gives a release of etcd without known bugs', async () => {
+    const { raw } = await answers({ cluster: 'prod', nodes: '10.0.0.1', yes: true }, [''])
+    expect(releaseProblems(String(raw['version']))).toEqual([])
+  })
+
   test('explains an invalid answer and asks again', async () => {
     const { raw, printed, left } = await answers({ etcd: '3.6.18', nodes: '10.0.0.1', yes: true }, [
       '',
@@ -140,6 +154,6 @@ describe('on a terminal', () => {
   test('with --yes, asks only required questions without a flag', async () => {
     const { raw, asked } = await answers({ cluster: 'prod', nodes: '10.0.0.1', sshSudo: 'no', yes: true }, ['3.6.18'])
     expect(raw).toMatchObject({ version: '3.6.18', ssh: { sudo: false } })
-    expect(asked).toEqual(['Full version of etcd, such as 3.6.18'])
+    expect(asked).toEqual(['Full version of etcd (Enter: 3.6.18)'])
   })
 })
