@@ -6,12 +6,12 @@ import { runScript } from '#engine/run-script.ts'
 import { scriptFailure } from '#engine/script-failure.ts'
 import type { SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import type { Script } from '#host/host.ts'
-import type { Cluster, NodeName } from '#inventory/model.ts'
-import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import type { NodeName } from '#inventory/model.ts'
 import type { HostFile } from '#observe/data/host-file.ts'
 import type { Session } from '#session/session.ts'
 import { withLocks } from '#session/with-locks.ts'
 import { uploadSnapshot, type LocalSnapshot } from '#transfer/upload.ts'
+import { uploadDirectory } from './directories.ts'
 
 /** Uploads a file to the host of the first member, for its test and its restore. */
 export function withUploaded<T>(
@@ -67,16 +67,6 @@ export async function removeUploads(session: Session): Promise<void> {
       }
     }),
   )
-}
-
-/** On the disk whose space a restore has checked. `up` ignores directories called `member.…`. */
-export function uploadDirectory(cluster: Cluster, host: NodeName): string {
-  return `${clusterOn(cluster, host).paths.data}/member.upload`
-}
-
-/** The new data of a member, until the old cluster has ended. */
-export function preparedDirectory(cluster: Cluster, host: NodeName): string {
-  return `${uploadDirectory(cluster, host)}/prepared`
 }
 
 async function change({ connections, signal }: Session, host: NodeName, what: string, script: Script): Promise<void> {

@@ -9,7 +9,7 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '#observe/data/member-data.ts'
 import { withFiles, reached, type ObservedFile } from '#observe/state.ts'
 import { hostChange } from '#steps/host-change.ts'
-import { preparedDirectory } from '../on-hosts/upload.ts'
+import { preparedDirectory } from '../on-hosts/directories.ts'
 import { kibToRestore, leastRaise } from '../restore/amounts.ts'
 import { patchInput } from './patch-input.ts'
 

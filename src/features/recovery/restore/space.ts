@@ -8,7 +8,7 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import { binariesMiB } from '#preflight/disk-space.ts'
 import type { Session } from '#session/session.ts'
-import { uploadDirectory } from '../on-hosts/upload.ts'
+import { uploadDirectory } from '../on-hosts/directories.ts'
 import { kibToRestore } from './amounts.ts'
 
 /** The old data is only renamed, so it frees no space for the new cluster. */
