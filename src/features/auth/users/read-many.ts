@@ -1,7 +1,6 @@
-import pLimit from 'p-limit'
-
 import type { Host } from '#host/host.ts'
 import { accesses } from '#inventory/auth-names.ts'
+import { inParallel } from '#session/kv/leased-keys.ts'
 import { openKvOn } from '#session/kv/open.ts'
 import type { Permission } from './permissions.ts'
 
@@ -14,9 +13,8 @@ export async function readMany(
 ): Promise<{ users?: Map<string, string[]>; roles?: Map<string, Permission[]> }> {
   const kv = await openKvOn(host, access, signal)
   // Each request is a raft entry, and those that overlap share one fsync.
-  const limit = pLimit(64)
   const each = async <T>(names: string[], read: (name: string) => Promise<T>): Promise<Map<string, T>> =>
-    new Map(await limit.map(names, async (name) => [name, await read(name)] as const))
+    new Map(await inParallel(names, async (name) => [name, await read(name)] as const))
   const permissionsOf = async (role: string): Promise<Permission[]> =>
     (await kv.permissionsOf(role)).map(({ type, key, end }) => ({ access: accesses[type] ?? accesses[0], key, end }))
   try {
@@ -25,7 +23,6 @@ export async function readMany(
       ...(kinds.includes('role') && { roles: await each(await kv.roles(), permissionsOf) }),
     }
   } finally {
-    limit.clearQueue()
     kv.close()
   }
 }
