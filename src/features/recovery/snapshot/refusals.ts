@@ -105,7 +105,7 @@ export function checkIsLost(cluster: Cluster, observed: ObservedState, replacing
     tried: 'look for members and their data',
     answered: `found on ${held.join(', ')}`,
     next: [
-      `this directory is situation a controller of it; to see what it needs: ${suggest`status`}`,
+      `this directory is now a controller of it; to see what it needs: ${suggest`status`}`,
       `to replace its data with the backup all the same: ${replacing}`,
     ],
   })

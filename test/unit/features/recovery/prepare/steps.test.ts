@@ -54,6 +54,7 @@ test('a restore is refused if a cluster runs or pki/ records one', () => {
   expect(errorsOf(checkNoCluster(of, one, false, ''))[0]).toMatchObject({ exitCode: 3, answered: 'found on node2' })
   expect(checkIsLost(of, blank, '')).toEqual([])
   expect(errorsOf(checkIsLost(of, one, ''))[0]).toMatchObject({ exitCode: 3, answered: 'found on node2' })
+  expect(errorsOf(checkIsLost(of, one, ''))[0]?.next[0]).toMatch(/^this directory is now a controller of it;/)
 })
 
 test.each([
