@@ -37,20 +37,37 @@ export function runsAsDesired(running: ObservedProcess, member: DesiredMember): 
 
 /** Explains why a member restarts: `it runs with ETCD_HEARTBEAT_INTERVAL=100 instead of 200`. */
 export function describeDifferences(running: ObservedProcess, member: DesiredMember): string {
-  return runningDifferences(running, member)
-    .map((name) => {
-      if (name === replacedBinary) return 'its binary was replaced after it was started'
-      if (name === 'DEPLOYED_UNIT') return 'it was started with other settings of its unit'
-      if (name === 'DEPLOYED_TRUST') return 'it trusts the previous CA bundle'
-      if (name === 'DEPLOYED_TOKEN_KEY')
-        return name in member.environment
-          ? 'it does not use the present key for login tokens'
-          : `it loses the key for login tokens, but authentication stays as it is (${suggest`auth disable`} turns it off)`
-      const [now, desired] = [running.environment[name], member.environment[name]]
-      if (now === undefined) return `it runs without ${name}=${desired}`
-      return desired === undefined
-        ? `it runs with ${name}=${now}, which is no longer set`
-        : `it runs with ${name}=${now} instead of ${desired}`
-    })
-    .join('; ')
+  const names = runningDifferences(running, member)
+  const isSetting = (name: string): boolean => name !== replacedBinary && !name.startsWith('DEPLOYED_')
+  return [
+    ...names.filter((name) => !isSetting(name)).map((name) => describeMark(name, member)),
+    ...describeSettings(names.filter(isSetting), running, member),
+  ].join('; ')
 }
+
+function describeMark(name: string, member: DesiredMember): string {
+  if (name === replacedBinary) return 'its binary was replaced after it was started'
+  if (name === 'DEPLOYED_UNIT') return 'it was started with other settings of its unit'
+  if (name === 'DEPLOYED_TRUST') return 'it trusts the previous CA bundle'
+  if (name !== 'DEPLOYED_TOKEN_KEY') return `it runs with another ${name}`
+  return name in member.environment
+    ? 'it does not use the present key for login tokens'
+    : `it loses the key for login tokens, but authentication stays as it is (${suggest`auth disable`} turns it off)`
+}
+
+/** Leaves out values that would fill several lines, such as those of all URLs. The diff of the change has them. */
+function describeSettings(names: readonly string[], running: ObservedProcess, member: DesiredMember): string[] {
+  const withValues = names.map((name) => {
+    const [now, desired] = [running.environment[name], member.environment[name]]
+    if (now === undefined) return `it runs without ${name}=${desired}`
+    return desired === undefined
+      ? `it runs with ${name}=${now}, which is no longer set`
+      : `it runs with ${name}=${now} instead of ${desired}`
+  })
+  if (names.length < 2 || withValues.join().length <= maxReasonLength) return withValues
+  const more = names.length > maxNamed ? ` and ${names.length - maxNamed} more` : ''
+  return [`it runs with other values of ${names.slice(0, maxNamed).join(', ')}${more}`]
+}
+
+const maxReasonLength = 160
+const maxNamed = 3

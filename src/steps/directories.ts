@@ -23,7 +23,7 @@ export const directories: EtcdStep = {
       })
       const reasons = wrong.map(({ path }) => `${path} ${on.files.has(path) ? 'has other permissions' : 'missing'}`)
       return {
-        what: wrong.length === 1 ? 'create a directory' : `create ${wrong.length} directories`,
+        what: 'create directories',
         why: reasons.join(', '),
         script: {
           text: makeDirectories,

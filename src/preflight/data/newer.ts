@@ -1,8 +1,6 @@
-import { suggest } from '#base/suggest.ts'
-import { layoutOf } from '#deployed/layout.ts'
+import { manual } from '#base/manual.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import { quorumOf } from '#etcd/quorum.ts'
-import { atLeast } from '#etcd/releases/versions.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasMemberData } from '#observe/data/member-data.ts'
@@ -19,27 +17,21 @@ export function checkNewerData(cluster: Cluster, node: Node, observed: ObservedS
   const unlisted = droppedNodes(cluster, observed)
   if (!unlisted.includes(node.name)) return []
   const listed = (memberList(observed) ?? []).filter(({ isLearner }) => !isLearner)
-  const { data } = clusterOn(cluster, node).paths
-  const { etcdctl, etcdutl } = layoutOf(cluster)
-  const tool = atLeast(cluster.version, '3.5') ? etcdutl : etcdctl
   const names = listed.map(({ name, id }) => name || id).join(', ')
-  const [serving, host] =
+  const [serving] =
     reachedHosts(observed).find(([, on]) => isLeader(on)) ??
     reachedHosts(observed).find(([, on]) => isHealthy(on)) ??
     []
-  const revision = host?.etcd?.status?.revision
-  const isStopped = `[ "$(systemctl show -p MainPID ${cluster.service.name})" = MainPID=0 ]`
+  // The text is the same for all unlisted hosts, so that it is printed once.
   return refusalOn(node.name, {
     code: 'data-may-be-newer',
-    message: `etcd does not list ${node.name} as a member, but the data on this host may be newer than the cluster's`,
+    message: "etcd lists no member there, but the data there may be newer than the cluster's",
     tried: "compare etcd's members with the hosts that have data of this cluster",
     answered: `etcd lists only ${names}; ${unlisted.join(', ')} ${unlisted.length === 1 ? 'has' : 'have'} data too. This happens after a start with --force-new-cluster`,
     next: [
-      // A running etcd locks this file, and the tool would wait for it forever.
-      `compare the revisions (each may have writes that the other lacks): ${names} has ${revision ?? `the one that ${suggest`status`} shows`}; on ${node.name}: ${isStopped} && ${tool} snapshot status ${data}/member/snap/db -w table`,
-      `to keep the data of ${node.name}: ${recoverLine(cluster, observed, node.name)}`,
+      `each side may have writes that the other lacks; to compare them, or to keep ${names} without an outage, see "A forced member has ended the others" in ${manual('docs/emergencies.md')}`,
+      ...unlisted.map((name) => `to keep the data of ${name}: ${recoverLine(cluster, observed, name)}`),
       `to keep the data of ${names}: ${recoverLine(cluster, observed, serving)}`,
-      `or keep the data of ${names} without an outage, and give up that of ${node.name}: on ${node.name}, ${isStopped} && mv ${data}/member ${data}/member.old; then ${suggest`member add ${node.name}`}`,
     ],
   })
 }

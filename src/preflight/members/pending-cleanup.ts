@@ -3,7 +3,6 @@ import { layoutOf } from '#deployed/layout.ts'
 import { loginLayoutOf, needsPassword } from '#deployed/login/layout.ts'
 import { warningOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, HostCluster } from '#inventory/model.ts'
-import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { isRemoved } from '#observe/members.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { Left } from '#pki/state.ts'
@@ -17,11 +16,15 @@ export function leftProblems(cluster: Cluster, left: readonly Left[], observed: 
         message: `removed from the cluster on ${since.slice(0, 10)}, but its host still needs a cleanup: ${cleanupRisk}`,
         next: [
           ...(node.name === node.peer.address ? [] : [`once the host answers: ${suggest`member remove ${node.name}`}`]),
-          `to clean it up, or to forget it if it does not answer: ${suggest`member remove ${node.peer.address}`}`,
-          ...byHand(clusterOn(cluster, node)),
+          endCleanupAdvice(node.peer.address),
         ],
       }),
     )
+}
+
+/** Only this command ends the warning, also after a cleanup by hand. */
+export function endCleanupAdvice(address: string): string {
+  return `to clean it up, or to forget it if it does not answer or you have done that by hand: ${suggest`member remove ${address}`}`
 }
 
 export const cleanupRisk = 'etcd would start there again at boot, and its keys and data are still there'

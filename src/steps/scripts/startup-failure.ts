@@ -5,6 +5,7 @@ import { scriptFailure } from '#engine/script-failure.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { withoutClients } from '#observe/log-without-clients.ts'
 import { addressOf } from '#observe/network/peer-connections.ts'
+import { journalExcerpt } from './journal-excerpt.ts'
 
 /**
  * Converts the output of report.sh into an error. `hadQuorum` is the state before the change. `isNew`: the member is
@@ -36,7 +37,9 @@ export function memberFailure(
           "to wait longer: ssh: { timeouts: { start: '30m' } } in the inventory",
         ],
       }
-    const found = diagnose(`${withoutClients(journal)}\n${report}`, { name: host, canBeReplaced, isNew })
+    const causeIn = (log: string): Diagnosis | undefined =>
+      diagnose(withoutClients(log), { name: host, canBeReplaced, isNew })
+    const found = causeIn(`${journal}\n${report}`)
     const hasCrashed = /^ActiveState=(failed|inactive)$/m.test(report) || /^NRestarts=[1-9]/m.test(report)
     const symptom = hasCrashed ? 'its process ended' : `it was not healthy after ${patience}`
     const peers = unreachedPeers(host, stdout)
@@ -48,7 +51,11 @@ export function memberFailure(
           : `the member is healthy, but cannot connect to ${peers.names}: ${peers.why?.reason ?? found?.reason ?? 'its connections to them fail'}`,
       host,
       tried,
-      answered: `${lastLines(journal, 12)}\n${report}`,
+      answered: journalExcerpt(
+        journal,
+        report,
+        (line) => found !== undefined && causeIn(line)?.reason === found.reason,
+      ),
       next: [
         ...[peers?.why ?? found].flatMap((why) => why?.next ?? []),
         // While the others have quorum, a restart costs nothing, and the member may only need a new start.
@@ -91,20 +98,10 @@ export function memberState(line: string): string | undefined {
   return line.startsWith('state ') ? line.slice(6) : undefined
 }
 
-/** Matches lines of a stack trace: `goroutine 1 [running]:`, `main.main()`, a tab and a file name. */
-const isOfTrace = /^(\t|goroutine \d+ \[|created by |[\w./*()-]+\(.*\)$|$)/
-
 function section(stdout: string, name: string): string {
   const lines = stdout.split('\n')
   const begin = lines.indexOf(`#@ ${name}`)
   if (begin === -1) return ''
   const end = lines.findIndex((line, index) => index > begin && line.startsWith('#@ '))
   return lines.slice(begin + 1, end === -1 ? undefined : end).join('\n')
-}
-
-/** Drops the settings that etcd logs at its start and the stack trace of a panic, because the cause is between them. */
-function lastLines(text: string, count: number): string {
-  const lines = text.trimEnd().split('\n')
-  const relevant = lines.filter((line) => !line.includes('"level":"info"') && !isOfTrace.test(line))
-  return (relevant.length > 0 ? relevant : lines).slice(-count).join('\n')
 }

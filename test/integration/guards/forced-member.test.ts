@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { suggestionsOf } from '../../instruments/check-suggestions.ts'
+import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { cutPort, healPorts, hostOutput, onHost, type NodeName } from '../../lab/lab.ts'
 import { expectRepair } from '../by-hand/repair.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -60,6 +61,8 @@ test(
     for (const host of ['node1', 'node2'] as const)
       await hostOutput(host, `timeout 60 sh -c 'while systemctl is-active -q etcd; do sleep 0.2; done'`)
     expect(JSON.parse((await site.run('status')).stdout)).toMatchObject({ sides: sides.toReversed() })
+    const text = (await runEtcdDeploy(['status', '-i', site.file])).stdout
+    expect(text.match(/^± .*may be newer/gm)).toEqual([expect.stringContaining('node1, node2: ')])
     const recover = ['recover', '--from', 'node1', '--yes']
     const killed = await site.run(recover, { killAfter: '"change-end".*"host":"node3"' })
     expect(killed.signal, killed.stdout).toBe('SIGKILL')

@@ -166,8 +166,11 @@ test('up warns about a removed member whose host is not cleaned up, unless the h
   const [problem] = await warnings(rest, left)
   expect(problem).toMatchObject({ warning: true })
   expect(problem?.error.message).toContain('2026-11-20')
-  expect(problem?.error.next).toContain('once the host answers: etcd-deploy member remove node3')
-  expect(problem?.error.next.join('\n')).toContain('systemctl disable --now etcd')
+  // Every command repeats this warning, so it has no script.
+  expect(problem?.error.next).toEqual([
+    'once the host answers: etcd-deploy member remove node3',
+    expect.stringMatching(/by hand: etcd-deploy member remove [\d.]+$/),
+  ])
   // No warning if etcd still has the member, or if the inventory has its node or its address again.
   expect(await warnings(rest, observed())).toEqual([])
   expect(await warnings(of, left)).toEqual([])

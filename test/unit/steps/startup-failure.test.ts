@@ -39,3 +39,36 @@ test.each([
 test('findmnt gets a directory, as the file does not exist', () => {
   expect(adviceOf('open /var/lib/etcd/.touch: read-only file system')).toContain('findmnt -T /var/lib/etcd on')
 })
+
+function answerOf(...journal: string[]): string | undefined {
+  const explain = memberFailure(three, nodeNamed(three, 'node2'), 'start', true)
+  const stdout = `#@ report\nActiveState=failed\nNRestarts=2\n#@ journal\n${journal.join('\n')}\n#@ end`
+  return explain({ stdout, stderr: '', code: 1 }).answered
+}
+
+function logged(level: string, second: number, rest: string): string {
+  return `{"level":"${level}","ts":"2027-01-04T10:00:0${second}Z","caller":"etcdmain/etcd.go:183","msg":${rest}`
+}
+
+test('a recognised cause is shown as one line, without its stack trace, also if that is cut off', () => {
+  const failed = '"discovery failed","error":"listen tcp 10.0.0.2:2380: bind: address already in use"'
+  const run = (second: number): string[] => [
+    logged('warn', second, '"it is slow"}'),
+    logged('fatal', second, `${failed},"stacktrace":"go.etcd.io/etcd/server/v3/etcdmain.start\\n\\tgo.etc`),
+    'etcd.service: Main process exited, code=exited, status=1/FAILURE',
+  ]
+  expect(answerOf(...run(1), ...run(2))).toBe(
+    'discovery failed: error="listen tcp 10.0.0.2:2380: bind: address already in use"',
+  )
+})
+
+test('an unknown cause is shown by the last distinct warnings and the state of the unit', () => {
+  const run = (second: number): string[] => [
+    logged('info', second, '"starting"}'),
+    logged('warn', second, '"it is odd","count":3}'),
+    'an unknown error',
+    'goroutine 1 [running]:',
+    'main.main()',
+  ]
+  expect(answerOf(...run(1), ...run(2))).toBe('it is odd: count=3\nan unknown error\nActiveState=failed NRestarts=2')
+})

@@ -144,7 +144,6 @@ function operationLines({ operation }: ClusterStatus, colors: Colors): string[] 
 }
 
 function driftLines({ drift, deployed, operation, members }: ClusterStatus, colors: Colors): string[] {
-  const { refused } = drift
   // An unfinished operation explains the differences, and `up` would refuse to run.
   const changes = operation === null ? drift.changes : []
   const hosts = countText(new Set(changes.map(({ host }) => host)).size, 'host')
@@ -155,10 +154,7 @@ function driftLines({ drift, deployed, operation, members }: ClusterStatus, colo
   // Show the same change of several hosts only once.
   const alike = Map.groupBy(changes, ({ what, why, restarts }) => JSON.stringify([what, why, restarts]))
   return [
-    ...refused.flatMap(({ host, message, next }) => [
-      markedLine('±', host, `${message} (up refuses)`, colors),
-      ...adviceLines(next).map((line) => `    ${line}`),
-    ]),
+    ...refusalLines(drift.refused, colors),
     ...(changes.length === 0 ? [] : [markedLine('±', null, drifted, colors)]),
     ...(deployed ? [...alike.values()] : []).flatMap((same) => {
       const [first] = same
@@ -168,6 +164,20 @@ function driftLines({ drift, deployed, operation, members }: ClusterStatus, colo
       return [`    ${names}: ${cleanLine(first.what)}${restart}: ${colors.dim(cleanLine(first.why, 300))}`]
     }),
   ]
+}
+
+/** Shows the same refusal of several hosts only once. */
+function refusalLines(refused: ClusterStatus['drift']['refused'], colors: Colors): string[] {
+  const alike = Map.groupBy(refused, ({ message, next }) => JSON.stringify([message, next]))
+  return [...alike.values()].flatMap((same) => {
+    const [first] = same
+    if (first === undefined) return []
+    const hosts = [...new Set(same.flatMap(({ host }) => host ?? []))].join(', ')
+    return [
+      markedLine('±', hosts === '' ? null : hosts, `${first.message} (up refuses)`, colors),
+      ...adviceLines(first.next).map((line) => `    ${line}`),
+    ]
+  })
 }
 
 function warningLines({ warnings }: ClusterStatus, colors: Colors): string[] {

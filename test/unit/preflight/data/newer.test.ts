@@ -36,16 +36,17 @@ test('hosts without data can be added', () => {
   expect(kept(['node3'], (name) => ({ ...withData(name), formed: undefined }))).toEqual([])
 })
 
-test('no command of the advice touches data that a process uses', () => {
+test('all unlisted hosts get the same advice, which has a choice for each host, and no shell code', () => {
   const members = memberEntries(of).filter(({ name }) => name === 'node3')
   const hosts = new Map<string, ObservedHost>([
     ['node1', withData('node1')],
+    ['node2', withData('node2')],
     ['node3', host(of, 'node3', { files, etcd: etcd(of, 'node3', { members }) })],
   ])
-  const [node1] = of.nodes
-  const next = (node1 && checkNewerData(of, node1, { hosts })[0]?.error.next) ?? []
-  expect(next[0]).toContain('node3 has 7; on node1: ')
-  const commands = next.filter((line) => /member\/snap\/db -w|mv /.test(line))
-  expect(commands).toHaveLength(2)
-  for (const line of commands) expect(line).toMatch(/MainPID etcd\)" = MainPID=0 \] && (mv|\S+ snapshot status) /)
+  const [first, second] = of.nodes.flatMap((node) => checkNewerData(of, node, { hosts })).map(({ error }) => error)
+  expect(first?.next).toEqual([
+    expect.stringMatching(/may have writes that the other lacks.*emergencies\.md$/),
+    ...of.nodes.map(({ name }) => `to keep the data of ${name}: etcd-deploy recover --from ${name}`),
+  ])
+  expect([second?.message, second?.next]).toEqual([first?.message, first?.next])
 })
