@@ -6,7 +6,7 @@ import { isHealthy } from '#observe/members.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { checkLinksAhead } from '#preflight/quorum/links-ahead.ts'
-import { guard, guardLinks, guardWhileCorrupt } from '#preflight/quorum/restart.ts'
+import { guard, guardLinks, guardSize, guardWhileCorrupt } from '#preflight/quorum/restart.ts'
 import type { AskPerson } from '#ui/ask.ts'
 import type { ChangeOptions } from './options.ts'
 import type { Session } from './session.ts'
@@ -68,6 +68,20 @@ export async function confirmRestarts(
   const names = session.cluster.nodes.map(({ name }) => name)
   if (areAllHealthy(session.cluster, observed)) await confirmQuorumImpact(session, options, { names, why }, observed)
   else await refuseLinksAhead(session, { names, why }, observed)
+}
+
+/** For a resumed run, which may start a member before it restarts these: asks now if that needs downtime in any case. */
+export async function confirmUnavoidableDowntime(
+  { cluster, ask }: Asking,
+  options: ChangeOptions,
+  { names: [name], why }: { names: readonly NodeName[]; why: string },
+  observed: ObservedState,
+): Promise<void> {
+  if (name === undefined || options.allowDowntime === true) return
+  const refusal = guardSize(cluster, { host: name, what: 'restart the member', why, takesDown: name }, observed)
+  if (refusal === undefined) return
+  await refuseUnlessAllowed(ask, refusal)
+  options.allowDowntime = true
 }
 
 /** While members are down, refuses the later restarts that broken links would forbid. */

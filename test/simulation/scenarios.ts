@@ -164,7 +164,7 @@ export const scenarios: Record<string, Scenario> = {
   'remove-in-upgrade': {
     ...cluster({ tls: 'off' }, ...reinstalledInUpgrade),
     commands: ['member remove node3', 'upgrade --allow-downtime'],
-    faults: [],
+    faults: ['stop node1'],
   },
   // With two members, the last stage of the rotation would lose the quorum.
   'add-in-rotation': {

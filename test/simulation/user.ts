@@ -131,9 +131,11 @@ function judge(world: World, command: string): Choice | undefined {
   if (/^(unplug|set-version)/.test(command)) return { command, mustWork: true }
   // `status` cannot know that unreachable hosts are dead.
   if (isMajorityLost(world)) return { command, mustWork: false }
-  // A defragmentation needs a voter to spare, so stopped members must start first.
-  if (command === 'space --reclaim')
-    return { command, mustWork: voters(world).every((each) => machineRunning(world, each)) }
+  // A defragmentation needs a voter to spare, and a fourth voter three others. So stopped members must start first.
+  const allRun = voters(world).every((each) => machineRunning(world, each))
+  if (command === 'space --reclaim') return { command, mustWork: allRun }
+  if (added && !allRun && voters(world).length === 3 && command !== finishCommand(world))
+    return { command, mustWork: false }
   const named = /^(?:start|adopt --convert) --on (\S+)$/.exec(command)?.[1]?.split(',')
   if (named !== undefined) return { command, mustWork: named.every((each) => !lost.includes(each)) }
   // A change of members needs quorum, also when it is resumed.
@@ -148,14 +150,22 @@ const restores = /^(recover|snapshot restore)\b/
 /** The user gives up only dead hosts, and only a cluster that cannot be repaired. The only snapshot is backup.db. */
 function judgeRestore(world: World, command: string): Choice | undefined {
   if (givesUp(world, command)) return { command, mustWork: false }
-  const isDead = (node: string): boolean => machineOf(world, node)?.isDead === true || isReplacedHostDead(world, node)
+  // An unfinished removal has taken these out of the inventory, and they have no data to come back with.
+  const emptied = world.user.removedNodes.filter(
+    (node) =>
+      finishCommand(world) === `member remove ${node}` &&
+      !inventoryNodes(world).includes(node) &&
+      !machineOf(world, node)?.data,
+  )
+  const isDead = (node: string): boolean =>
+    machineOf(world, node)?.isDead === true || isReplacedHostDead(world, node) || emptied.includes(node)
   const gone = goneIn(command)
   const isWanted = command.startsWith('recover') ? endsCluster(world, command) : command.includes('backup.db')
   if (!isWanted || !gone.every(isDead) || /\b[A-Z]{3,}\b/.test(command)) return undefined
   const [, source] = /--from (node\d)/.exec(command) ?? []
   if (source !== undefined && revisionOn(machineOf(world, source)) < Math.max(...world.machines.map(revisionOn)))
     return undefined
-  const isComplete = inventoryNodes(world).every((node) => !isDead(node) || gone.includes(node))
+  const isComplete = [...inventoryNodes(world), ...emptied].every((node) => !isDead(node) || gone.includes(node))
   return { command, mustWork: isComplete && (source !== undefined || !needsDecision(world)) }
 }
 

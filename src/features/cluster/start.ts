@@ -110,7 +110,7 @@ function notStartable({ cluster, on }: Session, names: readonly NodeName[], obse
   const toAdd = newNodes(cluster, observed).flatMap(({ name }) => (names.includes(name) ? name : []))
   return [
     ...toAdd
-      .flatMap(notAMember)
+      .flatMap((name) => notAMember(cluster, name, observed))
       .map((problem) => ({ ...problem, ...(on === undefined && { warning: true as const }) })),
     ...missingUnits(cluster, observed, new Set(names.filter((name) => !toAdd.includes(name)))),
   ]

@@ -7,7 +7,7 @@ import { refuse } from '#engine/refuse.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import { compareVersions, parseVersion, sameSeries } from '#etcd/releases/versions.ts'
 import { backUpAfterDowngrade } from '#features/backups/api.ts'
-import type { Cluster, Node } from '#inventory/model.ts'
+import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { countWarnings } from '#inventory/rules/all.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { hostsOf } from '#observe/new-nodes.ts'
@@ -17,7 +17,7 @@ import { firstProblems } from '#preflight/first-problems.ts'
 import { lockoutProblems } from '#preflight/releases/lockouts.ts'
 import { releaseProblems } from '#preflight/releases/problems.ts'
 import { abortLine, hostsClaiming, recordNames } from '#preflight/unfinished.ts'
-import { confirmQuorumImpact } from '#session/confirm.ts'
+import { confirmQuorumImpact, confirmUnavoidableDowntime } from '#session/confirm.ts'
 import { beginOperation } from '#session/operation/record.ts'
 import {
   runOperation,
@@ -199,7 +199,15 @@ function planOf(
     ask: async () => {
       const names = desired.cluster.nodes.map(({ name }) => name)
       for (const message of isNew ? changedDefaults(desired.cluster, way) : []) session.emit({ type: 'note', message })
-      if (isNew) await confirmQuorumImpact(desired, options, { names, why: 'to run another release' }, observed)
+      const why = 'to run another release'
+      if (isNew) await confirmQuorumImpact(desired, options, { names, why }, observed)
+      else
+        await confirmUnavoidableDowntime(
+          desired,
+          options,
+          { names: stillOld(desired.cluster, observed), why },
+          observed,
+        )
     },
     snapshot: { of: session },
     editInventory: async (keep) => {
@@ -219,6 +227,13 @@ function planOf(
       if (way.downgrade === 'begun') await backUpAfterDowngrade(now)
     },
   }
+}
+
+/** The members that run with another release than that of the inventory. */
+function stillOld(cluster: Cluster, observed: ObservedState): NodeName[] {
+  return reachedHosts(hostsOf(cluster, observed))
+    .filter(([, on]) => on.etcd?.status !== undefined && on.etcd.status.version !== cluster.version)
+    .map(([name]) => name)
 }
 
 async function checkBegin(desired: Session, way: UpgradePath, found: BeforeRun, isNamed: boolean): Promise<Problem[]> {

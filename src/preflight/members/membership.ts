@@ -22,7 +22,7 @@ import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { isVacant } from '#observe/vacant-hosts.ts'
 import { changeIpLine } from '../addresses/change-ip-hint.ts'
 import { checkNewerData } from '../data/newer.ts'
-import { checkQuorumToReplace } from '../quorum/members.ts'
+import { checkQuorumToAdd, checkQuorumToReplace } from '../quorum/members.ts'
 import { unfinishedJoin } from './partial-join.ts'
 import { unlistedAdvice } from './unlisted.ts'
 
@@ -103,9 +103,11 @@ export function versionProblems(cluster: Cluster, observed: ObservedState, { mix
   })
 }
 
-export function notAMember(name: NodeName): Problem[] {
+export function notAMember(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
+  const mustWait = checkQuorumToAdd(cluster, name, observed).length > 0
+  const add = `${mustWait ? 'once the other members are healthy: ' : ''}${suggest`member add ${name}`}`
   const message = `${name} is in the inventory, but not a member of the cluster`
-  return refused(name, { code: 'not-a-member', message }, [suggest`member add ${name}`])
+  return refused(name, { code: 'not-a-member', message }, [add])
 }
 
 function unlisted(cluster: Cluster, observed: ObservedState): Problem[] {
@@ -158,7 +160,7 @@ function memberProblems(cluster: Cluster, observed: ObservedState, { joins, leav
       const member = memberOfNode(cluster, node.name, observed)
       if (member === undefined) {
         const keep = checkNewerData(cluster, node, observed)
-        return keep.length > 0 ? keep : notAMember(node.name)
+        return keep.length > 0 ? keep : notAMember(cluster, node.name, observed)
       }
       const found = differs(cluster, node, member, observed)
       // A run that adds or removes a member deals with that member alone.

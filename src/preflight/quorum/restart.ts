@@ -2,7 +2,7 @@ import { exitCode, type Headline } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Change } from '#engine/playbook.ts'
 import { errorOn, refusal, type Problem } from '#engine/problem.ts'
-import { mayTakeDown, type Verdict } from '#etcd/quorum.ts'
+import { mayTakeDown, type Verdict, type Voter } from '#etcd/quorum.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { activeAlarms } from '#observe/active-alarms.ts'
 import { isHealthy, learners } from '#observe/members.ts'
@@ -27,6 +27,13 @@ export function guardLinks(cluster: Cluster, stop: Stop, observed: ObservedState
   const isNeeded = verdict.kind === 'refused' && verdict.because === 'links-are-down' && !isOutOfSpace(observed)
   const cannotRejoin = checkRejoin(cluster, stop.takesDown ?? '', observed)
   return cannotRejoin ?? (isNeeded ? refusalFor(stop, verdict, observed) : undefined)
+}
+
+/** The part of `guard` that no repair of other members changes: a cluster of one or two has no voter to spare. */
+export function guardSize(cluster: Cluster, stop: Stop, observed: ObservedState): Problem | undefined {
+  const repaired = cluster.nodes.map(({ name }): Voter => ({ name, health: 'healthy' }))
+  const verdict = mayTakeDown(stop.takesDown ?? '', repaired)
+  return verdict.kind === 'refused' ? refusalFor(stop, verdict, observed) : undefined
 }
 
 function verdictOn(cluster: Cluster, { takesDown = '' }: Stop, observed: ObservedState): Verdict {

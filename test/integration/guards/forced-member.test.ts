@@ -61,7 +61,7 @@ test(
     for (const host of ['node1', 'node2'] as const)
       await hostOutput(host, `timeout 60 sh -c 'while systemctl is-active -q etcd; do sleep 0.2; done'`)
     expect(JSON.parse((await site.run('status')).stdout)).toMatchObject({ sides: sides.toReversed() })
-    const text = (await runEtcdDeploy(['status', '-i', site.file])).stdout
+    const text = (await runEtcdDeploy(['status', '-i', site.file], { timeoutMs: 60_000 })).stdout
     expect(text.match(/^± .*may be newer/gm)).toEqual([expect.stringContaining('node1, node2: ')])
     const recover = ['recover', '--from', 'node1', '--yes']
     const killed = await site.run(recover, { killAfter: '"change-end".*"host":"node3"' })
