@@ -1,5 +1,4 @@
-import pLimit from 'p-limit'
-
+import { inParallel } from '#base/in-parallel.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
 import { allKeys } from '#etcd/kv/model.ts'
 import { lockOf, maxLockTtlS, type Lock } from '#etcd/snapshot/locks.ts'
@@ -76,11 +75,6 @@ async function scanLeasedKeys({ kv, onState }: KeyReader, endMs: number): Promis
     }
   }
   return byLease
-}
-
-export function inParallel<T, R>(all: Iterable<T>, call: (each: T) => Promise<R>, atOnce = 64): Promise<R[]> {
-  const limit = pLimit(atOnce)
-  return limit.map(all, call).finally(() => limit.clearQueue())
 }
 
 export function keyBytes(key: string): Buffer {

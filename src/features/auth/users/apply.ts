@@ -23,8 +23,8 @@ import { changesOf } from './changes.ts'
 import { warnOfNewPasswords } from './clients.ts'
 import { differencesOf, turnOn, type Difference } from './differences.ts'
 import { recordingPasswords, type Passwords } from './passwords.ts'
-import { completeAuth, parseAuth, readAuthOn, readScript, type FoundAuth } from './read.ts'
-import { sendMany } from './send-many.ts'
+import { withOmittedUsersAndRoles, parseAuth, readAuthOn, readScript, type FoundAuth } from './read.ts'
+import { applyOverOneConnection } from './send-many.ts'
 
 export interface Wishes {
   auth: Auth
@@ -94,7 +94,7 @@ export function applyDifferences(
       differences.filter(({ kind }) => kind === 'password'),
     )
     const found = await recordingPasswords(store, before.clusterId, passwordsAfter(differences), async () => {
-      const rest = await sendMany(locked, node.name, differences, async () =>
+      const rest = await applyOverOneConnection(locked, node.name, differences, async () =>
         (await import('#session/kv/open.ts')).openKv(locked, node.name),
       )
       if (rest.length === 0) return readAuthOn(locked, node)
@@ -122,7 +122,7 @@ function foundIn(
   const reading = readings.get(name)
   if (reading?.kind === 'unreachable') throw reading.error
   const parsed = parseAuth(name, reading?.outputs['auth']?.stdout ?? '')
-  return completeAuth(parsed, hostOf(connections, name), memberAccess(cluster, node), signal)
+  return withOmittedUsersAndRoles(parsed, hostOf(connections, name), memberAccess(cluster, node), signal)
 }
 
 function passwordsAfter(differences: readonly Difference[]): Map<string, Secret | 'none' | 'removed'> {

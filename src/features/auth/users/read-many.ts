@@ -1,11 +1,11 @@
+import { inParallel } from '#base/in-parallel.ts'
 import type { Host } from '#host/host.ts'
 import { accesses } from '#inventory/auth-names.ts'
-import { inParallel } from '#session/kv/leased-keys.ts'
 import { openKvOn } from '#session/kv/open.ts'
 import type { Permission } from './permissions.ts'
 
 /** Reads all users, all roles or both over one connection. etcd has no request that returns several. */
-export async function readMany(
+export async function readUsersAndRoles(
   host: Host,
   access: readonly string[],
   kinds: readonly ('user' | 'role')[],

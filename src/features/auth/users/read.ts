@@ -55,23 +55,23 @@ export function readAuthOn({ cluster, connections, signal }: ObserveContext, nod
 /** `access`: the arguments of use-member.sh. */
 export async function readAuth(host: Host, access: readonly string[], signal: AbortSignal): Promise<FoundAuth> {
   const { stdout, stderr } = await runScript(host, readScript(access), { what: tried, signal, timeoutMs: 120_000 })
-  return completeAuth(parseAuth(host.name, stdout, stderr), host, access, signal)
+  return withOmittedUsersAndRoles(parseAuth(host.name, stdout, stderr), host, access, signal)
 }
 
 /** What the script has read. `many`: it has left out the users or the roles, because of their number. */
 type ParsedAuth = FoundAuth & { many: ('user' | 'role')[] }
 
 /** Reads what the script has left out. */
-export async function completeAuth(
+export async function withOmittedUsersAndRoles(
   { many, ...found }: ParsedAuth,
   host: Host,
   access: readonly string[],
   signal: AbortSignal,
 ): Promise<FoundAuth> {
   if (many.length === 0) return found
-  const { readMany } = await import('./read-many.ts')
+  const { readUsersAndRoles } = await import('./read-many.ts')
   try {
-    return { ...found, ...(await readMany(host, access, many, signal)) }
+    return { ...found, ...(await readUsersAndRoles(host, access, many, signal)) }
   } catch (error) {
     if (signal.aborted || !(error instanceof DeployError)) throw error
     throw notRead(host.name, error.answered ?? error.message)

@@ -13,7 +13,7 @@ import type { Difference } from './differences.ts'
  * On a host, each change costs several processes and a sync. So if the differences begin with many plain requests, the
  * controller sends these over one connection, in their order. Returns the others. The caller holds the locks.
  */
-export async function sendMany(
+export async function applyOverOneConnection(
   { emit, fence }: Pick<Session, 'emit' | 'fence'>,
   host: string,
   differences: readonly Difference[],

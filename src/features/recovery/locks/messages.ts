@@ -57,7 +57,7 @@ function storedLockMessages({ facts, current, ...decision }: LockDecision): Mess
   return [...(leftOut.length > 0 ? [dropped] : []), ...(current.length > 0 ? [{ type: 'note', message } as const] : [])]
 }
 
-export function furtherLeftOut(keys: readonly string[], hasPresent: boolean): Message {
+export function moreLocksLeftOut(keys: readonly string[], hasPresent: boolean): Message {
   const why = hasPresent
     ? 'they have changed before the old cluster stopped'
     : 'the data has become older than their TTL'

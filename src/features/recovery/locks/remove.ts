@@ -25,7 +25,7 @@ import {
   toBits,
   type RecordedLocks,
 } from './current.ts'
-import { furtherLeftOut } from './messages.ts'
+import { moreLocksLeftOut } from './messages.ts'
 import { readPresent } from './present.ts'
 import type { ReadLocks, StoredLocks } from './stored.ts'
 
@@ -42,7 +42,7 @@ export async function withLaterLocks(planning: Planning, recorded: Restoration):
   const present = await readPresent(planning, before, { ttls: new Map(), isComplete: false })
   if (present === undefined) return {}
   const current = currentLocks(before, { present: [...present.keys.values()], ageMs: undefined })
-  if (current.length < before.locks.length) session.emit(furtherLeftOut(keysWithout(before.locks, current), true))
+  if (current.length < before.locks.length) session.emit(moreLocksLeftOut(keysWithout(before.locks, current), true))
   return { locks: { current: toBits(stored, current), presentAt: present.revision } }
 }
 
@@ -75,7 +75,7 @@ export async function withFinalLocks(
   const args = { ...operation.args, locks: { ...locks, ...bits } }
   const final = { ...intent, operation: { ...operation, args } }
   await withLocks(session, (locked) => writeRecord(final, contextOf(locked)))
-  session.emit(furtherLeftOut(keysWithout(before, checked), presentAt !== undefined))
+  session.emit(moreLocksLeftOut(keysWithout(before, checked), presentAt !== undefined))
   return final
 }
 

@@ -19,12 +19,12 @@ import { preparedDirectory } from '../on-hosts/directories.ts'
 import { sourceOf, findSource } from '../on-hosts/find-source.ts'
 import { removingUploadsOnError } from '../on-hosts/upload.ts'
 import type { Planning } from '../plan.ts'
-import { dataForAll, dataOnHost } from '../restore/data.ts'
+import { snapshotToUpload, dataOnHost } from '../restore/data.ts'
 import { namesOf } from '../restore/members.ts'
 import { restorationOf, type Restoration } from '../restore/recorded.ts'
 import { throwAll, warnOfStopped } from '../restore/stop-members.ts'
 import { decideUsersAhead, type DecidedUsers } from '../users/settle.ts'
-import { patchOf, correctOnHost } from './correct.ts'
+import { patchForUpload, correctOnHost } from './correct.ts'
 import { buildData } from './steps.ts'
 
 /** The data that this run has built beside the old. A later run builds it again, so no record names it. */
@@ -78,8 +78,8 @@ async function prepare(
   }
   const prepared = { token, hosts: namesOf(able), locks: recorded.locks, users }
   if (onHost === undefined) {
-    const data = await dataForAll(session, record, snapshot)
-    const patch = await patchOf(session, data.file, corrections)
+    const data = await snapshotToUpload(session, record, snapshot)
+    const patch = await patchForUpload(session, data.file, corrections)
     await build({ ...data, patch })
     return { ...prepared, patch }
   }

@@ -21,7 +21,7 @@ export interface Corrections {
 }
 
 /** For a file that every member gets. */
-export async function patchOf(
+export async function patchForUpload(
   session: Session,
   file: string,
   { locks, users }: Corrections,

@@ -77,8 +77,8 @@ async function choose(
       ({ kind, name, data }) => kind === 'survivor' && data === undefined && (side ?? [from ?? name]).includes(name),
     )
     .map(({ name }) => name)
-  const copyOf = (name: NodeName): string => copyPath(session, clusterId, name)
-  const readings = await (onHosts ? readOnHosts(session, names, copyOf) : readCopies(session, names, copyOf))
+  const copyPathOf = (name: NodeName): string => copyPath(session, clusterId, name)
+  const readings = await (onHosts ? readOnHosts(session, names, copyPathOf) : readCopies(session, names, copyPathOf))
   const examined = found.map((source) => {
     const reading = readings[names.indexOf(source.name)]
     return reading === undefined ? source : { ...source, doubt: doubts.get(source.name), ...reading }
@@ -89,7 +89,7 @@ async function choose(
   for (const source of sources)
     emit({ type: 'note', message: `${source === chosen ? 'source' : 'not used'}: ${sourceText(source)}` })
   for (const [index, name] of (onHosts ? [] : names).entries())
-    if (name !== chosen.name && readings[index]?.earlierCopy === undefined) rmSync(copyOf(name))
+    if (name !== chosen.name && readings[index]?.earlierCopy === undefined) rmSync(copyPathOf(name))
   for (const { name, point, data: unused } of sources)
     if (name !== chosen.name && point?.replay !== undefined && unused !== undefined) rmSync(unused.file)
   const data = chosen.data ?? (await readable(session, chosen))
@@ -101,28 +101,45 @@ async function choose(
 
 type SurvivorData = Pick<FoundSource, 'data' | 'revision' | 'keys' | 'sum' | 'doubt'> & { earlierCopy?: FoundSource }
 
-type CopyOf = (name: string) => string
+type CopyPathOf = (name: string) => string
 
-async function readOnHosts(session: Session, names: readonly NodeName[], copyOf: CopyOf): Promise<SurvivorData[]> {
+async function readOnHosts(
+  session: Session,
+  names: readonly NodeName[],
+  copyPathOf: CopyPathOf,
+): Promise<SurvivorData[]> {
   const places = names.map((host) => ({ host, path: databaseOf(session.cluster, host) }))
   const readings = (await examineDatabases(session, places)).map(async (examined, index) =>
-    'broken' in examined ? withEarlierCopy(session, names[index] ?? '', examined.broken, copyOf) : examined,
+    'broken' in examined ? withEarlierCopy(session, names[index] ?? '', examined.broken, copyPathOf) : examined,
   )
   return Promise.all(readings)
 }
 
-async function readCopies(session: Session, names: readonly NodeName[], copyOf: CopyOf): Promise<SurvivorData[]> {
+async function readCopies(
+  session: Session,
+  names: readonly NodeName[],
+  copyPathOf: CopyPathOf,
+): Promise<SurvivorData[]> {
   const damaged = new Set<NodeName>()
-  for (const name of names) if (!(await copyDatabase(session, name, copyOf(name)))) damaged.add(name)
+  for (const name of names) if (!(await copyDatabase(session, name, copyPathOf(name)))) damaged.add(name)
   const read = (name: NodeName): Promise<SurvivorData> =>
-    damaged.has(name) ? withEarlierCopy(session, name, 'it is damaged', copyOf) : readCopy(copyOf(name), session.signal)
+    damaged.has(name)
+      ? withEarlierCopy(session, name, 'it is damaged', copyPathOf)
+      : readCopy(copyPathOf(name), session.signal)
   return Promise.all(names.map(read))
 }
 
 /** Offers what an interrupted run has left. The member may have served since, so that does not count as its data. */
-async function withEarlierCopy(session: Session, host: NodeName, cause: string, copyOf: CopyOf): Promise<SurvivorData> {
-  const built = existsSync(copyOf(host)) ? undefined : await findFile(session, preparedDatabase(session.cluster, host))
-  const name = copyOf(built === undefined ? host : `${host}-prepared`)
+async function withEarlierCopy(
+  session: Session,
+  host: NodeName,
+  cause: string,
+  copyPathOf: CopyPathOf,
+): Promise<SurvivorData> {
+  const built = existsSync(copyPathOf(host))
+    ? undefined
+    : await findFile(session, preparedDatabase(session.cluster, host))
+  const name = copyPathOf(built === undefined ? host : `${host}-prepared`)
   if (built !== undefined) await copyDatabase(session, host, name, built)
   if (!existsSync(name)) return unreadable(cause)
   const label =

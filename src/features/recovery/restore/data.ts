@@ -49,7 +49,7 @@ async function fetchTested(session: Session, backup: BackupJson): Promise<string
 }
 
 /** The snapshot that the controller sends to every member. `known`: the source, if the command has read it already. */
-export async function dataForAll(
+export async function snapshotToUpload(
   session: Session,
   record: OperationRecord,
   known: SnapshotToRestore | undefined,

@@ -24,10 +24,10 @@ import { formThroughFirst } from '../on-hosts/form.ts'
 import { removeUploads } from '../on-hosts/upload.ts'
 import type { Planning } from '../plan.ts'
 import type { Prepared } from '../prepare/ahead.ts'
-import { patchOf } from '../prepare/correct.ts'
+import { patchForUpload } from '../prepare/correct.ts'
 import { userProblems, usersForAll, type DecidedUsers } from '../users/settle.ts'
 import { binariesForRestore } from './binaries.ts'
-import { dataForAll } from './data.ts'
+import { snapshotToUpload } from './data.ts'
 import { hostsWithFittingFiles } from './older-pki.ts'
 import { proveWrites } from './prove-writes.ts'
 import { restorationOf, type Restoration } from './recorded.ts'
@@ -55,7 +55,7 @@ export async function formCluster(
   const { operation } = about.intent
   const begun = restorationOf(operation)
   const { onHost } = begun
-  const data = onHost === undefined ? await dataForAll(session, operation, snapshot) : undefined
+  const data = onHost === undefined ? await snapshotToUpload(session, operation, snapshot) : undefined
   const unfinished = async (error: unknown): Promise<never> => {
     if (!session.signal.aborted) await warnOfUnfinished(session)
     throw error
@@ -126,7 +126,7 @@ async function finalData(
   if (prepared !== undefined && users === prepared.users?.users && isDeepStrictEqual(recorded.locks, prepared.locks))
     return { restores: { ...data, patch: prepared.patch, prepared }, decided }
   const locks = await locksToRemove(recorded, () => readLocks(data))
-  return { restores: { ...data, patch: await patchOf(session, data.file, { locks, users }) }, decided }
+  return { restores: { ...data, patch: await patchForUpload(session, data.file, { locks, users }) }, decided }
 }
 
 /** The cluster serves already, so no delivery fails the command. */

@@ -32,7 +32,7 @@ import type { Situation } from '../restore/situation.ts'
 import { testFile } from '../restore/test-file.ts'
 import { announceUsers } from '../users/announce.ts'
 import { decideRestore, type RestoreFacts } from './decide.ts'
-import { keepPresent, servingDatabases, copyOf } from './present-data.ts'
+import { keepPresent, servingDatabases, plannedCopy } from './present-data.ts'
 import { askToReplace } from './question.ts'
 import { checkHosts, checkIsLost, checkSameSnapshot } from './refusals.ts'
 import type { RestoreOptions } from './restore.ts'
@@ -84,7 +84,7 @@ function recordFor(situation: Restore, source: Source, asked: string): Promise<O
   const data = { label: from, file, sha256, revision: snapshot.revision ?? 0 }
   // A record from the hosts names no file on this controller, but it does name the old databases.
   const lacksUndo = situation.found.wasClaimed === true && situation.options.snapshot !== false
-  const copy = lacksUndo ? copyOf(situation.session, situation.settled?.oldUsers?.databases ?? []) : undefined
+  const copy = lacksUndo ? plannedCopy(situation.session, situation.settled?.oldUsers?.databases ?? []) : undefined
   return recordOf(situation, {
     name: situation.options.replace === true ? replaceName : restoreName,
     finish: commandLine(situation, [from]),

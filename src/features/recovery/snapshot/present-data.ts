@@ -43,7 +43,7 @@ export async function keepPresent(
   switch (present.how) {
     case 'snapshot': {
       if (snapshot === undefined) return undefined
-      const copy = copyOf(session, present.databases)
+      const copy = plannedCopy(session, present.databases)
       if (copy === undefined) reportUndo(session, snapshot, { isComplete: false })
       else emit({ type: 'note', message: `the data until now is saved in ${snapshot}` })
       return copy && { ...copy, snapshot }
@@ -55,7 +55,7 @@ export async function keepPresent(
       return undefined
     }
     case 'later download':
-      return copyOf(session, present.databases)
+      return plannedCopy(session, present.databases)
     case 'as planned earlier':
       return present.copy
     case 'cannot be saved':
@@ -64,7 +64,7 @@ export async function keepPresent(
   }
 }
 
-export function copyOf(session: Session, [of, ...others]: readonly HostFile[]): Copy | undefined {
+export function plannedCopy(session: Session, [of, ...others]: readonly HostFile[]): Copy | undefined {
   return of && { of, others, to: newPath(session) }
 }
 

@@ -10,7 +10,7 @@ import { nothingFound } from '#features/auth/users/compare.ts'
 import { differencesOf, turnOn } from '#features/auth/users/differences.ts'
 import { permissionText } from '#features/auth/users/permissions.ts'
 import { readAuth, type FoundAuth } from '#features/auth/users/read.ts'
-import { sendMany } from '#features/auth/users/send-many.ts'
+import { applyOverOneConnection } from '#features/auth/users/send-many.ts'
 import type { Host } from '#host/host.ts'
 import type { Auth } from '#inventory/model.ts'
 import type { Session } from '#session/session.ts'
@@ -51,7 +51,7 @@ test.each(someReleases)('many changes reach etcd $version over one connection', 
   const session = { emit() {}, fence: {} } as unknown as Session
   const reach = async (auth: Auth, before: FoundAuth): Promise<FoundAuth> => {
     const differences = [...differencesOf(auth, before, before === nothingFound ? passwords : new Map()), turnOn]
-    expect(await sendMany(session, 'local', differences, async () => etcd.client())).toEqual([turnOn])
+    expect(await applyOverOneConnection(session, 'local', differences, async () => etcd.client())).toEqual([turnOn])
     const found = await readAuth(localHost, access, new AbortController().signal)
     expect(differencesOf(auth, found, new Map())).toEqual([])
     return found
