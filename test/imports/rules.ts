@@ -43,7 +43,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   pki:        { types: [model], packages: ['@peculiar/x509', 'node-forge', 'reflect-metadata'] },
   binaries:   { types: [model], packages: ['tar-stream', 'undici'] },
   host:       { types: [model], packages: ['p-limit', 'ssh2'] },
-  base:       {},
+  base:       { packages: ['p-limit'] },
 }
 
 /** The code that opens `pki/` on disk. Only `state` imports it; the others ask `session.state`. */

@@ -105,6 +105,28 @@ if (!isReleaseRun)
     },
   )
 
+if (!isReleaseRun)
+  test('survivors with different values are noticed, also if only one of them has compacted', long, async () => {
+    onTestFinished(async () => void (await labReset(['node4'])), 120_000)
+    const site = await clusterOn([...three, 'node4'])
+    await hostOutput('node1', 'etcdctl put marked first && etcdctl put marked the-right-value')
+    await expect.poll(() => hostOutput('node2', `grep -c the-right-value ${database} || :`)).not.toBe('0\n')
+    await hostOutput(
+      'node2',
+      `systemctl stop etcd
+       for at in $(grep -abo the-right-value ${database} | cut -d: -f1); do
+         printf the-wrong-value | dd of=${database} bs=1 seek=$at conv=notrunc
+       done`,
+    )
+    await expect.poll(() => hostOutput('node1', 'etcdctl compact --physical 3 || :'), { timeout: 60_000 }).toMatch(/3/)
+    await loseHosts(['node3', 'node4'])
+    await untilLeaderless('node1')
+    const command = ['recover', '--gone', 'node3,node4', '--yes']
+    await expectEnd(site, command, 3, /node1 and node2 have different keys or values at the same revision/)
+    await expectDone(site.run([...command, '--from', 'node1']))
+    expect(await hostOutput('node2', 'etcdctl get marked --print-value-only')).toBe('the-right-value\n')
+  })
+
 test.for(cases([], ['3.3.25', '3.4.23', '3.5.30', '3.7.5']))(
   'etcd %s: a crashed survivor applies its log first',
   long,

@@ -21,6 +21,8 @@ export type Examined =
       /** These two are only set for the newest databases, if they had to be compared. */
       keys?: number
       sum?: number | undefined
+      /** Why it could not be compared with another database of the same revision. */
+      whyUncompared?: string
     }
   | { broken: string }
 
@@ -98,7 +100,7 @@ export function parseStatus(output: string): Status {
 
 /** A host that cannot compare must not keep the cluster from coming back. */
 async function compareKeys(session: Session, newest: readonly Readable[]): Promise<void> {
-  const { cluster, emit, signal } = session
+  const { cluster, signal } = session
   const hashes = await Promise.all(
     newest.map(async (each) => {
       const { host, path } = each.data.onHost
@@ -107,7 +109,7 @@ async function compareKeys(session: Session, newest: readonly Readable[]): Promi
         return { each, ...(await hashDatabase(session, { host, path, revision: each.revision, work })) }
       } catch (error) {
         if (signal.aborted || !(error instanceof DeployError)) throw error
-        emit({ type: 'warning', host, message: `the survivors were not compared: ${error.answered ?? error.message}` })
+        each.whyUncompared = error.answered ?? error.message
         return undefined
       }
     }),
@@ -115,7 +117,14 @@ async function compareKeys(session: Session, newest: readonly Readable[]): Promi
   const known = hashes.filter((each) => each !== undefined)
   if (known.length < hashes.length) return
   const areComparable = new Set(known.map(({ compacted }) => compacted)).size === 1
-  for (const { each, hash, keys } of known) Object.assign(each, { keys, sum: areComparable ? hash : undefined })
+  const whyUncompared = 'they are compacted at different revisions, so only their numbers of keys were'
+  for (const { each, hash, keys } of known)
+    Object.assign(each, { keys }, areComparable ? { sum: hash } : { whyUncompared })
+}
+
+export function warnOfUncompared({ emit }: Pick<Session, 'emit'>, all: readonly Examined[]): void {
+  const reasons = new Set(all.flatMap((each) => ('data' in each ? (each.whyUncompared ?? []) : [])))
+  for (const why of reasons) emit({ type: 'warning', message: `the survivors were not compared: ${why}` })
 }
 
 const exitBroken = 65

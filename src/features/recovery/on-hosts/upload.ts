@@ -35,9 +35,16 @@ export function withUploaded<T>(
 /** After an interruption they stay, because the next run uses what has arrived. Another run may need them too. */
 export function removingUploadsOnError<T>(session: Session, work: Promise<T>): Promise<T> {
   return work.catch(async (error: unknown) => {
-    if (!session.signal.aborted && !(error instanceof AnotherRun)) await removeUploads(session)
+    if (session.signal.aborted) noteUploads(session)
+    else if (!(error instanceof AnotherRun)) await removeUploads(session)
     throw error
   })
+}
+
+function noteUploads({ cluster, emit }: Session): void {
+  const directories = new Set(cluster.nodes.map(({ name }) => uploadDirectory(cluster, name)))
+  const message = `the hosts may have a copy of the data in ${[...directories].join(', ')}; delete it if you do not run the command again`
+  emit({ type: 'note', message })
 }
 
 export function uploadTo(whole: Session, host: NodeName, snapshot: LocalSnapshot): Promise<HostFile> {

@@ -32,7 +32,7 @@ import { withAllSides } from '#observe/sides.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { isRead } from '#preflight/data/snapshot-fits.ts'
 import type { Session } from '#session/session.ts'
-import { examineDatabases } from '../on-hosts/examine-databases.ts'
+import { examineDatabases, warnOfUncompared } from '../on-hosts/examine-databases.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
 import { backupData, revisionOf, copyPath, type Data } from '../restore/data.ts'
 import type { Restoration } from '../restore/recorded.ts'
@@ -124,9 +124,9 @@ async function survivorsWithData(session: Session, { observed, clusterId, attemp
   return (await Promise.all(found)).flat()
 }
 
-/** A learner has an empty database until all data has arrived. */
+/** A learner has an empty database until all data has arrived. One that cannot be read may have the newest writes. */
 async function isEmptyLearner(session: Session, name: NodeName): Promise<boolean> {
-  if (((await revisionInFile(session, name)) ?? 0) > 1) return false
+  if (((await revisionInFile(session, name)) ?? Infinity) > 1) return false
   session.emit({ type: 'note', message: `${name} has not received the data of the cluster` })
   return true
 }
@@ -144,6 +144,7 @@ async function renamedData(session: Session, search: Search, live: readonly Foun
     return [{ host, path: `${folder}/snap/db`, isOfOtherCluster: attempt.clusterId !== search.clusterId }]
   })
   const examined = await examineDatabases(session, places)
+  warnOfUncompared(session, examined)
   return places.flatMap(({ host, isOfOtherCluster }, index): FoundSource[] => {
     const result = examined[index]
     const label = `renamed data of ${host}${isOfOtherCluster ? ', of an earlier cluster' : ''}`

@@ -13,7 +13,7 @@ import type { SnapshotFacts } from '#preflight/data/snapshot-fits.ts'
 import type { Session } from '#session/session.ts'
 import { withLocks } from '#session/with-locks.ts'
 import { copyDatabase } from '#snapshots/copy-database.ts'
-import { examineDatabases } from '../on-hosts/examine-databases.ts'
+import { examineDatabases, warnOfUncompared } from '../on-hosts/examine-databases.ts'
 import { staysOnHosts, canSendData } from '../on-hosts/stays-on-hosts.ts'
 import { withUploaded } from '../on-hosts/upload.ts'
 import { canBuildData, preparedDatabase } from '../prepare/ahead.ts'
@@ -44,8 +44,7 @@ export async function takeNewest(
   expected: SnapshotFacts,
 ): Promise<Taken> {
   const { cluster } = session
-  const onHosts = staysOnHosts(cluster, expected) || survivorsKeepTheirData(cluster, search.observed)
-  const comparison = await withLocks(session, (locked) => choose(locked, found, search, onHosts))
+  const comparison = await withLocks(session, (locked) => choose(locked, found, search, expected))
   const { kind, name, label, data, backup } = comparison.chosen
   const revision = revisionOf(data)
   if ('onHost' in data) {
@@ -68,9 +67,9 @@ async function choose(
   session: Session,
   found: readonly FoundSource[],
   { observed, clusterId, from, command, side }: Search,
-  onHosts: boolean,
+  expected: SnapshotFacts,
 ): Promise<Comparison> {
-  const { emit } = session
+  const { cluster, emit } = session
   const doubts = await settleSurvivors(session, observed, side)
   const names = found
     .filter(
@@ -78,7 +77,12 @@ async function choose(
     )
     .map(({ name }) => name)
   const copyPathOf = (name: NodeName): string => copyPath(session, clusterId, name)
-  const readings = await (onHosts ? readOnHosts(session, names, copyPathOf) : readCopies(session, names, copyPathOf))
+  const isLarge = staysOnHosts(cluster, expected)
+  const onHosts =
+    isLarge || survivorsKeepTheirData(cluster, observed)
+      ? await readOnHosts(session, names, copyPathOf, { isLarge })
+      : undefined
+  const readings = onHosts ?? (await readCopies(session, names, copyPathOf))
   const examined = found.map((source) => {
     const reading = readings[names.indexOf(source.name)]
     return reading === undefined ? source : { ...source, doubt: doubts.get(source.name), ...reading }
@@ -103,13 +107,18 @@ type SurvivorData = Pick<FoundSource, 'data' | 'revision' | 'keys' | 'sum' | 'do
 
 type CopyPathOf = (name: string) => string
 
+/** Returns undefined for small databases that their hosts could not compare. The controller can, with copies. */
 async function readOnHosts(
   session: Session,
   names: readonly NodeName[],
   copyPathOf: CopyPathOf,
-): Promise<SurvivorData[]> {
+  { isLarge }: { isLarge: boolean },
+): Promise<SurvivorData[] | undefined> {
   const places = names.map((host) => ({ host, path: databaseOf(session.cluster, host) }))
-  const readings = (await examineDatabases(session, places)).map(async (examined, index) =>
+  const all = await examineDatabases(session, places)
+  if (!isLarge && all.some((each) => 'whyUncompared' in each)) return undefined
+  warnOfUncompared(session, all)
+  const readings = all.map(async (examined, index) =>
     'broken' in examined ? withEarlierCopy(session, names[index] ?? '', examined.broken, copyPathOf) : examined,
   )
   return Promise.all(readings)
