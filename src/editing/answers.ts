@@ -125,9 +125,8 @@ function keyPath(path: string, file: string): string {
   return fromInventory.startsWith('.') ? fromInventory : `./${fromInventory}`
 }
 
-/** The inventory's own check refuses any other text. */
 function portIn(answer: string): unknown {
-  return /^\d+$/.test(answer) ? Number(answer) : answer
+  return /^\d+$/.test(answer) ? Number(answer) : new Error(`${JSON.stringify(answer)} is not a number`)
 }
 
 function sudoIn(answer: string): unknown {

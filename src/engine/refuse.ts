@@ -21,7 +21,7 @@ export function refuse(
 export async function refuseUnlessAllowed(ask: Pick<Ask, 'confirm'>, { error, allowedBy }: Problem): Promise<void> {
   if (allowedBy === undefined) throw error
   const { message, host, tried, answered, next } = error
-  const isAllowed = await ask.confirm(`${message} (${answered})`, allowedBy).catch((failure: unknown) => {
+  const isAllowed = await ask.confirm(`${message} (${answered}). Continue?`, allowedBy).catch((failure: unknown) => {
     if (!(failure instanceof DeployError) || failure.code !== 'input-needed') throw failure
     // The reader needs the reason first, while scripts rely on the code of a question without a terminal.
     const flag = next.some((line) => line.includes(allowedBy)) ? [] : failure.next

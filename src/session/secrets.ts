@@ -32,7 +32,7 @@ async function read(ask: Pick<AskPerson, 'secret'>, source: SecretSource): Promi
     if (cause instanceof DeployError) throw cause
     throw usageError(
       `the secret in ${source.path} can't be read: ${(cause as NodeJS.ErrnoException).code ?? ''}`,
-      'check the path and its permissions',
+      'create that file, or check its path and its permissions',
     )
   }
 }

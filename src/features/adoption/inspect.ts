@@ -142,6 +142,7 @@ async function sshOf(addresses: readonly string[], options: InspectOptions, file
   const [, login, host] = /^(.+)@(.+)$/m.exec(addresses.join('\n')) ?? []
   if (login !== undefined)
     throw usageError(`${login}@${host} is not an address`, `name the user separately: ${host} --ssh-user ${login}`)
+  for (const address of [...addresses, ...placesOf(options.nodes).values()]) refusePort(address)
   const raw = await answersOf(
     { ...options, cluster: 'found', etcd: '3.6.18', nodes: addresses.join(' '), tls: 'mutual' },
     {
@@ -155,6 +156,15 @@ async function sshOf(addresses: readonly string[], options: InspectOptions, file
     },
   )
   return raw['ssh']
+}
+
+function refusePort(address: string): void {
+  const [, host, port] = /^([^:]+|\[.*\]):(\d+)$/.exec(address) ?? []
+  if (host === undefined) return
+  throw usageError(`${address} is not an address`, [
+    `for the SSH port of all hosts, give --ssh-port ${port}; for the client port of etcd, --port ${port}`,
+    'if the SSH ports differ, give each host a Host entry with its HostName and Port in ~/.ssh/config, and use these names',
+  ])
 }
 
 function placesOf(text = ''): ReadonlyMap<string, string> {

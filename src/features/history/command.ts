@@ -26,7 +26,7 @@ export function history(options: CommonOptions & { limit: number }): Promise<Exi
     if (outputs.length === 0) throw combineErrors([...failures.values()], 'the history could not be read on any host')
     for (const [host, { message }] of failures)
       session.emit({ type: 'warning', host, message: `its history is left out: ${message}` })
-    const entries = mergeHistories(outputs).slice(-options.limit)
+    const entries = mergeHistories(outputs, session.cluster.name).slice(-options.limit)
     const output: HistoryJson = { v: 1, type: 'history', entries, unread: [...failures.keys()].toSorted() }
     session.answer(`${options.json === true ? JSON.stringify(output) : await historyText(output)}\n`)
     return exitCode.done

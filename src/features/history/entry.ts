@@ -21,6 +21,8 @@ export interface HistoryEntry {
 export interface HistoryLine extends HistoryEntry {
   /** The start of the token with which the run holds the lock. */
   run: string
+  /** A host keeps its history when it joins another cluster. Absent in lines of 1.3.0 and earlier. */
+  cluster?: string
   /** Of the lines of a run, the one with the highest number counts. */
   number: number
 }

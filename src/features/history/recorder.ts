@@ -19,6 +19,7 @@ export function historyRecorder({ cluster, connections, command, id }: Run, args
   const path = historyPath(cluster)
   const about = {
     run: runOf(id),
+    cluster: cluster.name,
     time: new Date().toISOString(),
     administrator: administrator(),
     controller: hostname(),

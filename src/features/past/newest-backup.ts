@@ -1,6 +1,7 @@
 import { refusedError, usageError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { refuse } from '#engine/refuse.ts'
+import { timeText } from '#etcd/moment.ts'
 import { unreachable } from '#session/connect.ts'
 import type { Session } from '#session/session.ts'
 import { countText } from '#ui/units.ts'
@@ -92,7 +93,7 @@ function named(backups: readonly BackupJson[], name: string): BackupJson {
 }
 
 function factsOf({ name, time }: BackupJson): string {
-  return `${name} (${time})`
+  return `${name} (${timeText(Date.parse(time))})`
 }
 
 function contentsOf({ revision, keys }: BackupJson): string {

@@ -114,7 +114,7 @@ function memberReading(
     ifLost: canBeReplaced ? repairsIfLost(reading, member.name) : [],
     status,
     metrics: onWire?.kind === 'read' ? onWire.metrics : undefined,
-    metricsNotSeen: onWire?.kind === 'not-seen' ? onWire.why : '',
+    metricsNotSeen: onWire?.kind === 'not-seen' ? onWire.why : 'its metrics were not read',
     elsewhere:
       host !== undefined || answer === undefined
         ? undefined

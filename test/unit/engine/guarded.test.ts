@@ -91,7 +91,7 @@ describe('if the quorum check refuses a change', () => {
       const run = converge([renewing({ takesDown: true })], hosts.provider, context)
       if (answer) await run
       else await expect(run).rejects.toBe(error)
-      expect(asked).toEqual([['b is needed (by the arithmetic)', '--allow-downtime']])
+      expect(asked).toEqual([['b is needed (by the arithmetic). Continue?', '--allow-downtime']])
       expect([...hosts.now.values()]).toEqual(answer ? ['new', 'new'] : ['old', 'sick'])
     },
   )

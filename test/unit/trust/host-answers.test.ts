@@ -94,7 +94,7 @@ const answers: Answer[] = [
   ['the mark of exec --rolling', 'word', 'must-run', phaseIn],
   ['the controller of maintain', 'word', 'laptop', (controller) => maintainedOn({ ...maintained, lastRun: { ...run, controller } })?.lastRun.controller],
   ['the administrator of maintain', 'text', 'Ana B', (administrator) => maintainedOn({ ...maintained, lastRun: { ...run, administrator } })?.lastRun.administrator],
-  ['a command in the history', 'text', 'up --on node1', (command) => mergeHistories([JSON.stringify({ ...line, command })])[0]?.command],
+  ['a command in the history', 'text', 'up --on node1', (command) => mergeHistories([JSON.stringify({ ...line, command })], 'prod')[0]?.command],
   ['the holder of a lock', 'text', 'ana@laptop, up', (text) => new AnotherRun('node1', text).holder],
 ]
 
@@ -126,7 +126,7 @@ test.each<[string, object, (text: string) => unknown]>([
     maintained,
     (text) => newestRecord(of, { hosts: new Map([['node1', withFile(at.maintained, text)]]) }),
   ],
-  ['a line of the history', line, (text) => mergeHistories([text])],
+  ['a line of the history', line, (text) => mergeHistories([text], 'prod')],
 ])('%s may have any value in any place, also a deeply nested one', (_, valid, read) => {
   const nested = `${'['.repeat(100_000)}${']'.repeat(100_000)}`
   const texts = [...hostileValues, 'NESTED'].flatMap((value) => plantedEverywhere(valid, value))

@@ -1,5 +1,4 @@
 import { DeployError, refusedError, usageError } from '#base/errors.ts'
-import { suggestAsIs } from '#base/suggest.ts'
 import { sharedStatePath } from '#deployed/shared-state-path.ts'
 import type { Raw } from '#editing/answers.ts'
 import { memberForAuth, readAuthOn, type FoundAuth } from '#features/auth/api.ts'
@@ -9,7 +8,7 @@ import { nameProblem } from '#inventory/names.ts'
 import { observeHosts, type ObserveContext } from '#observe/hosts.ts'
 import { memberList } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
-import { checkUnshared } from '#preflight/unshared.ts'
+import { checkUnshared, fetchLine } from '#preflight/unshared.ts'
 import { usableInventory } from '../inventory/valid-inventory.ts'
 import { initialMembers } from '../survey/presumed-members.ts'
 import { reachHosts, type Reached } from '../survey/reach-hosts.ts'
@@ -49,7 +48,7 @@ export async function surveyOwn(
   const context = contextOf(units, members, hosts, about)
   const { cluster } = context
   const observed = await observeHosts(context)
-  if (checkUnshared(cluster, observed).length > 0) throw hasSharedState(cluster, first.address)
+  if (checkUnshared(cluster, observed).length > 0) throw hasSharedState(cluster, first.entry.name)
   return {
     raw: withFiles(units, cluster, new Map(reachedHosts(observed)), agreement),
     cluster,
@@ -148,12 +147,12 @@ async function usersOf(context: ObserveContext, observed: ObservedState): Promis
   )
 }
 
-function hasSharedState(cluster: Cluster, address: string): DeployError {
+function hasSharedState(cluster: Cluster, holder: string): DeployError {
   return refusedError({
     code: 'state-not-in-inventory',
     message: `the hosts of ${cluster.name} have a shared state, with the whole inventory and the key of the CA`,
     next: [
-      `fetch it with its passphrase: ${suggestAsIs`state fetch ${address}`}`,
+      `fetch it with its passphrase: ${fetchLine(cluster, holder)}`,
       `only if the passphrase is lost: move ${sharedStatePath(cluster)} away on each host, then run the same command again`,
     ],
   })

@@ -39,7 +39,9 @@ export function backupWarnings(facts: StatusFacts, backupHosts: readonly BackupH
 function unusable({ copyWith }: Backup, { host, backups }: ListedHost, clusterId: string | undefined): Problem[] {
   const own = newestFirst(backups).filter((backup) => clusterId === undefined || backup.clusterId === clusterId)
   const [newest] = own
-  const uncopied = own.find(({ copyFailed, suspect }) => copyFailed && suspect === null)
+  // Until the first backup after a restore, the last one before it shows whether the copies work.
+  const recent = own.length > 0 ? own : newestFirst(backups).slice(0, 1)
+  const uncopied = recent.find(({ copyFailed, suspect }) => copyFailed && suspect === null)
   const again = suggest`backup now --on ${host}`
   const problems: Problem[] = []
   if (newest !== undefined && newest.suspect !== null)

@@ -38,7 +38,7 @@ describe.skipIf(process.platform !== 'linux').each(interpreters)('the recorder u
     async function entries() {
       const { blocks } = await runBlocks(shell, [{ text: readHistory, args: [path, dir] }], runOptions())
       expect(blocks[0]?.code).toBe(0)
-      return mergeHistories([blocks[0]?.stdout ?? ''])
+      return mergeHistories([blocks[0]?.stdout ?? ''], 'prod')
     }
     return {
       path,

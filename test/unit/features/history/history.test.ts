@@ -28,12 +28,21 @@ describe('mergeHistories', () => {
       result,
     })
   const results = (...outputs: string[][]): string[] =>
-    mergeHistories(outputs.map((lines) => lines.join('\n'))).map(({ command, result }) => `${command} ${result}`)
+    mergeHistories(
+      outputs.map((lines) => lines.join('\n')),
+      'prod',
+    ).map(({ command, result }) => `${command} ${result}`)
 
   test('takes the last result of each run from any host, and sorts by time', () => {
     const away = ['', line('b', 2, 1, 'running'), line('c', 3, 1, 'running')]
     const other = ['', line('a', 1, 2, 'done'), line('b', 2, 4, 'failed'), line('b', 2, 3, 'done')]
     expect(results(away, other)).toEqual(['a done', 'b failed', 'c interrupted'])
+  })
+
+  test('leaves out what a host has recorded for another cluster, such as a drill', () => {
+    const of = (cluster: string, run: string): string =>
+      line(run, 2, 1, 'done').replace(/\}$/, `,"cluster":"${cluster}"}`)
+    expect(results(['', line('old', 1, 1, 'done'), of('drill', 'a'), of('prod', 'b')])).toEqual(['old done', 'b done'])
   })
 
   test('skips damaged lines, but not the line behind a cut one', () => {

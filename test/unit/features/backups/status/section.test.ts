@@ -114,6 +114,7 @@ test.each([
   ['a listing that has failed', [], { notListed: 'Input/output error' }, 4, 'could not be listed: Input/output error'],
   ['a disk without room for the next backup', [backup(1)], { disk: diskWith(400) }, 4, 'the backups in /var/backups'],
   ['a copy that has just failed', [backup(1, { copyFailed: true })], {}, 4, 'could not copy'],
+  ['a failed copy before a restore', [backup(1, { copyFailed: true, clusterId: 'ab' })], {}, 4, 'could not copy'],
   ['a suspect newest backup', [backup(1, { suspect: 'it differs' }), backup(2)], {}, 4, 'is suspect: it differs'],
   ['a date in the future', [backup(1), backup(-720, { isFutureDated: true })], {}, 0, 'a date in the future'],
   ['one failed run', [backup(1)], { failed: { backup: 'no answer', test: undefined } }, 0, 'has failed: no answer'],
