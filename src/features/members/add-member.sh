@@ -3,11 +3,15 @@
 
 name=$1 url=$2 learner=$3; shift 3
 . ../../observe/use-member.sh
+. ./other-voters.sh
 
 point_to_member
 tries=10
 is_added() { etcdctl_soon member list 2>/dev/null | grep -qF ", unstarted, , $url, "; }
-until timeout -k 1 10 "$etcdctl" member add "$name" --peer-urls="$url" ${learner:+"$learner"} >/dev/null || is_added; do
-  tries=$((tries - 1)); [ "$tries" -gt 0 ] || exit 1
+set -- member add "$name" --peer-urls="$url" ${learner:+"$learner"}
+until answer=$(timeout -k 1 10 "$etcdctl" "$@" 2>&1 >/dev/null) || is_added; do
+  tries=$((tries - 1)); [ "$tries" -gt 0 ] || { echo "$answer" >&2; exit 1; }
+  # By now, the 5 s of a fresh connection are over.
+  if [ "$tries" -eq 5 ] && ask_other_voters "$answer" none "$@"; then break; fi
   sleep 1.5
 done

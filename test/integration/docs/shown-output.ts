@@ -61,6 +61,8 @@ const varying: readonly (readonly [RegExp, string])[] = [
   [/\b\d{4}-\d\d-\d\dT\d{6}Z/g, '2026-03-01T130745Z'],
   [/\b\d{4}-\d\d-\d\d\b/g, '2026-03-01'],
   [/\b\d\d:\d\d:\d\d [^)\s]+(?=\))/g, '13:52:10 UTC'],
+  // The time of a backup is that in its name.
+  [/(?<=Z-\w+ \(2026-03-01 )13:52:10/g, '13:07:45'],
   [/\((?:less than a minute|\d+ minutes?) ago\)/g, '(5 minutes ago)'],
   [/\b[\da-f]{13,16}\b/g, '34e0c86715dbccf9'],
   [/\b(Done in|after) (?:\d+ min )?[\d.]+ s\b/g, '$1 8.4 s'],

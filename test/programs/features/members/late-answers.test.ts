@@ -1,8 +1,9 @@
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { expect, onTestFinished, test } from 'vitest'
 
+import { shellFile } from '#base/shell-file.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import type { DesiredState } from '#desired/state.ts'
 import { nextWave } from '#engine/plan.ts'
@@ -52,6 +53,36 @@ test.each([
   const own = args.map((arg) => (arg === layoutOf(of).etcdctl ? join(folder, 'etcdctl') : arg))
   const { code, stdout } = await runHere({ text, args: own }, folder)
   expect([code, stdout]).toEqual([0, ''])
+})
+
+/** Only the second voter accepts a change. The first takes it for lost, and a member must not be asked to remove itself. */
+const withLostPeer = `
+case "$*" in
+*'member list')
+  echo 'a1, started, node1, http://10.0.0.1:2380, http://10.0.0.1:2379, false'
+  echo 'c3, started, node3, http://10.0.0.3:2380, http://10.0.0.3:2379, false'
+  echo 'd4, started, node4, http://10.0.0.4:2380, http://10.0.0.4:2379, true'
+  echo 'b2, started, node2, http://10.0.0.2:2380, https://10.0.0.2:2379,http://10.0.0.2:2379, false' ;;
+*'member add'* | *'member remove c3')
+  echo "$ETCDCTL_ENDPOINTS" >>"$HOST/asked"
+  [ "$ETCDCTL_ENDPOINTS" = http://10.0.0.2:2379 ] || { echo 'Error: etcdserver: unhealthy cluster' >&2; exit 1; } ;;
+esac`
+
+test.each([
+  ['add-member.sh', ['node5', 'http://10.0.0.5:2380', '--learner'], ['1', '3', '2']],
+  ['remove-member.sh', ['c3', '', '', '0', ''], ['1', '2']],
+])('%s asks the other voters if its own member takes a peer for lost', async (name, args, others) => {
+  const folder = await temporaryFolder(onTestFinished)
+  await putPrograms(folder, {
+    etcdctl: `HOST=${folder}\n${withLostPeer}`,
+    systemctl: 'echo MainPID=4000001',
+    sleep: ':',
+  })
+  const text = shellFile(import.meta.url, `../../../../src/features/members/${name}`)
+  const access = ['etcd', join(folder, 'etcdctl'), '', '', '', 'http://127.0.0.1:2379']
+  expect(await runHere({ text, args: [...args, ...access] }, folder)).toMatchObject({ code: 0, stderr: '' })
+  const asked = (await readFile(join(folder, 'asked'), 'utf8')).trim().split('\n')
+  expect([...new Set(asked)]).toEqual(['http://127.0.0.1:2379', ...others.map((last) => `http://10.0.0.${last}:2379`)])
 })
 
 function scriptOf(step: Step<DesiredState, ObservedState>, members: MemberEntry[]) {
