@@ -6,7 +6,8 @@
 loading='' watched=''
 watch_loading() {
   was_loading=$loading loading=''
-  find_data && stored=$(stat -c '%s %i' "$data/member/snap/db" 2>/dev/null) && [ "${stored% *}" -ge 16777216 ] || return 0
+  # The file of an empty database has 16 MiB already.
+  find_data && stored=$(stat -c '%s %i' "$data/member/snap/db" 2>/dev/null) && [ "${stored% *}" -ge 33554432 ] || return 0
   # A member that receives the data of the leader gets a new file.
   [ "$watched" = "$pid ${stored#* }" ] || watched="$pid ${stored#* }" counter=RssFile loaded=''
   stored=${stored% *} loaded_before=$loaded
