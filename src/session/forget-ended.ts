@@ -16,7 +16,7 @@ import type { Session } from './session.ts'
  * that the command has just waited for.
  */
 export async function forgetStopped(
-  session: Pick<Session, 'cluster' | 'state' | 'reveal' | 'signal'>,
+  session: Pick<Session, 'cluster' | 'state' | 'reveal' | 'signal' | 'untilStateIsChecked'>,
   silent: readonly RecordedMember[] = [],
 ): Promise<Problem[]> {
   const { cluster } = session
@@ -28,9 +28,11 @@ export async function forgetStopped(
     (settings) => isOfPresentCluster(store, settings),
   )
   const stopped = ended.filter((member) => states.get(member) === 'stopped')
-  // If `pki/` cannot be written, later commands warn again, but this one can continue.
-  if (stopped.length > 0)
+  if (stopped.length > 0) {
+    await session.untilStateIsChecked?.()
+    // If `pki/` cannot be written, later commands warn again, but this one can continue.
     await store?.records.forgetEnded((member) => stopped.some((each) => isSamePlace(each, member))).catch(() => {})
+  }
   return ended
     .filter((member) => member.gone === true && !stopped.includes(member))
     .map((member) =>

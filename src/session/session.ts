@@ -33,6 +33,8 @@ export interface Session {
   state: StoredState
   /** Present if the inventory has `state`. */
   sharing?: Sharing
+  /** Present if the run has begun before the check for a newer shared state. It must wait for that to write `pki/` before its first probe. */
+  untilStateIsChecked?: () => Promise<void>
   connections: ReadonlyMap<string, Connection>
   emit: Emit
   ask: AskPerson

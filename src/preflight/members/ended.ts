@@ -73,10 +73,12 @@ function goneWarning({ nodes }: Cluster, member: EndedMember, place: string, sta
   if (state === 'may still run')
     return new EndedMemberWarning(member, {
       message: `${place} is gone, but may come back with the data of ${old}`,
-      next: [
-        `as soon as it answers: ${remove}`,
-        `if the host no longer exists: ${suggest`member remove ${peer.address}`}`,
-      ],
+      next: isNameReused
+        ? `as soon as it answers, or if the host no longer exists: ${remove}`
+        : [
+            `as soon as it answers: ${remove}`,
+            `if the host no longer exists: ${suggest`member remove ${peer.address}`}`,
+          ],
     })
   const danger =
     state === 'still runs' ? 'with others, it can form that cluster again' : 'it serves clients that use its address'

@@ -230,6 +230,8 @@ test('a removed member keeps no state, and recover needs no passphrase', async (
   expect(recovered.code, eventText(recovered)).toBe(0)
   expect(warningsOf(recovered)).toContain('only the local pki/ is used')
   await expectDone(ben.run('up'))
+  // The gone host is still recorded, which costs no further command.
+  expect(summaryOf(await ben.run('up')).commands).toEqual({ node1: 1 })
   await expectDone(
     runIn('dana', ['state', 'fetch', `deploy@${labHost('node1').address}`, '--key', stateFiles.key], second),
   )

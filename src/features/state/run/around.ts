@@ -3,10 +3,8 @@ import { suggest } from '#base/suggest.ts'
 import { commandTraits } from '#engine/command-traits.ts'
 import type { Emit } from '#engine/events.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { endedMembers } from '#pki/state.ts'
 import type { Session } from '#session/session.ts'
 import { Reopen, type FetchingSession, type SharedRun } from '#session/sharing.ts'
-import { indexOf } from '../files.ts'
 import { connected } from '../hosts/shelves.ts'
 import { reportDifference, updateAdvice, warnIfOutdated } from '../standing/report.ts'
 import { compareAfterFetch, compareWithSharedState, type Standing } from '../standing/working-cluster.ts'
@@ -92,14 +90,13 @@ async function fetchAndWork(
 }
 
 /**
- * Whether the command may start before the check for a newer state. It must not ask or write before reading the hosts,
- * which `up` does if another inventory was applied or if members of ended clusters remain.
+ * Whether the command may start before the check for a newer state. It must not ask before reading the hosts, which
+ * `up` does if another inventory was applied.
  */
 function mayBeginAtOnce({ inventory: { standing } }: Keeper, { local, replica }: Parts): boolean {
   const position = local.position()
   if (position.base === undefined || position.busy !== undefined || replica.lacksFiles()) return false
-  if (standing.outdated !== undefined || replica.hasUnstored()) return false
-  return endedMembers({ closed: indexOf(local.files())?.closed ?? [] }).length === 0
+  return standing.outdated === undefined && !replica.hasUnstored()
 }
 
 /** A command that stores nothing works without the shared state, so the error waits until one must be stored. */

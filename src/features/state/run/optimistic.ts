@@ -55,7 +55,13 @@ export async function ifUpToDate(
   )
   const answers: string[] = []
   const signal = AbortSignal.any([session.signal, outdated.signal])
-  const attempt = work({ ...session, connections, signal, answer: (text) => void answers.push(text) })
+  const attempt = work({
+    ...session,
+    connections,
+    signal,
+    untilStateIsChecked: checkAll,
+    answer: (text) => void answers.push(text),
+  })
   await Promise.allSettled([attempt])
   // The work may have failed before it has read a host, for example because of an outdated operation record.
   await checkAll().catch(() => {})
