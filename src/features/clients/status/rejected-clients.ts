@@ -1,9 +1,10 @@
 import { suggest } from '#base/suggest.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { recentlyLost } from '#observe/clients/notes.ts'
-import type { ClientReading } from '#observe/clients/parse.ts'
+import type { ClientReading, LoggedRejection } from '#observe/clients/parse.ts'
 import { readClients } from '#observe/clients/read.ts'
 import { rejectedClients } from '#observe/clients/rejected-clients.ts'
+import { endedMembersOf } from '#preflight/members/ended.ts'
 import { clientsText, maxShown, rejectedWarning } from '#session/clients/text.ts'
 import type { StatusSection, StatusWarning } from '#session/status-section.ts'
 
@@ -14,11 +15,13 @@ export const rejectedClientsSection: StatusSection<object, ClientReading> = {
     const reading = await readClients(context, 'if-needed')
     return reading.rejections.length === 0 && recentlyLost(reading).size === 0 ? reading : undefined
   },
-  async read(context) {
-    const reading = await readClients(context, 'if-needed')
+  async read(context, pki) {
+    const ended = endedMembersOf(context.cluster, pki).map(({ client }) => client.address)
+    const reading = withoutOwnProbes(await readClients(context, 'if-needed'), ended)
     // A caller that one member rejects may be connected to another one.
     const isPartial = reading.unread.connections.some((name) => reading.notes.has(name))
-    return isPartial && rejectedClients(reading, new Set()).length > 0 ? readClients(context) : reading
+    if (!isPartial || rejectedClients(reading, new Set()).length === 0) return reading
+    return withoutOwnProbes(await readClients(context), ended)
   },
   evaluate: ({ cluster }, reading) => ({
     json: {},
@@ -26,6 +29,13 @@ export const rejectedClientsSection: StatusSection<object, ClientReading> = {
   }),
   needsAttention: () => false,
   lines: () => [],
+}
+
+/** Each `status` asks for lost members from a member's host. Their DNS names may lead to present members by now. */
+export function withoutOwnProbes(reading: ClientReading, lostNames: readonly string[]): ClientReading {
+  const isOwn = ({ fromHost, serverName = '' }: LoggedRejection): boolean =>
+    fromHost !== undefined && lostNames.includes(serverName)
+  return { ...reading, rejections: reading.rejections.filter((each) => !isOwn(each)) }
 }
 
 export function clientWarnings(cluster: Cluster, reading: ClientReading): StatusWarning[] {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { clientWarnings } from '#features/clients/status/rejected-clients.ts'
+import { clientWarnings, withoutOwnProbes } from '#features/clients/status/rejected-clients.ts'
 import { allMembers, app, attempts, connection, delivered, readingAt } from '../../observe/clients/sample-clients.ts'
 import { cluster } from '../../observe/samples.ts'
 
@@ -49,4 +49,13 @@ test.each([
   expect(clientWarnings(cluster({ tls: { sans } }), readingAt(100, { rejections, delivered }))[0]?.next[0]).toContain(
     advice,
   )
+})
+
+test.each([
+  ['repeated runs of status', { fromHost: 'node1', serverName: 'lost.example.com' }, 0],
+  ["a client on a member's host", { fromHost: 'node1', serverName: 'etcd.example.com' }, 6],
+  ['a client elsewhere', { serverName: 'lost.example.com' }, 6],
+])('if the name of a lost member leads to a present one, which rejections count: %s', (_, origin, count) => {
+  const rejections = attempts('distrusts-member', [1, 2, 7, 8, 14, 15]).map((each) => ({ ...each, ...origin }))
+  expect(withoutOwnProbes(readingAt(16, { rejections }), ['lost.example.com']).rejections).toHaveLength(count)
 })
