@@ -16,15 +16,10 @@ export function leftProblems(cluster: Cluster, left: readonly Left[], observed: 
         message: `removed from the cluster on ${since.slice(0, 10)}, but its host still needs a cleanup: ${cleanupRisk}`,
         next: [
           ...(node.name === node.peer.address ? [] : [`once the host answers: ${suggest`member remove ${node.name}`}`]),
-          endCleanupAdvice(node.peer.address),
+          `to clean it up, or to forget it if it does not answer or you have done that by hand: ${suggest`member remove ${node.peer.address}`}`,
         ],
       }),
     )
-}
-
-/** Only this command ends the warning, also after a cleanup by hand. */
-export function endCleanupAdvice(address: string): string {
-  return `to clean it up, or to forget it if it does not answer or you have done that by hand: ${suggest`member remove ${address}`}`
 }
 
 export const cleanupRisk = 'etcd would start there again at boot, and its keys and data are still there'

@@ -109,7 +109,7 @@ async function compareKeys(session: Session, newest: readonly Readable[]): Promi
         return { each, ...(await hashDatabase(session, { host, path, revision: each.revision, work })) }
       } catch (error) {
         if (signal.aborted || !(error instanceof DeployError)) throw error
-        each.whyUncompared = error.answered ?? error.message
+        each.whyUncompared = `${host} could not compare its data: ${error.answered ?? error.message}`
         return undefined
       }
     }),
@@ -117,14 +117,14 @@ async function compareKeys(session: Session, newest: readonly Readable[]): Promi
   const known = hashes.filter((each) => each !== undefined)
   if (known.length < hashes.length) return
   const areComparable = new Set(known.map(({ compacted }) => compacted)).size === 1
-  const whyUncompared = 'they are compacted at different revisions, so only their numbers of keys were'
+  const whyUncompared = 'their values cannot be compared, as they are compacted at different revisions'
   for (const { each, hash, keys } of known)
     Object.assign(each, { keys }, areComparable ? { sum: hash } : { whyUncompared })
 }
 
 export function warnOfUncompared({ emit }: Pick<Session, 'emit'>, all: readonly Examined[]): void {
   const reasons = new Set(all.flatMap((each) => ('data' in each ? (each.whyUncompared ?? []) : [])))
-  for (const why of reasons) emit({ type: 'warning', message: `the survivors were not compared: ${why}` })
+  for (const why of reasons) emit({ type: 'warning', message: `the survivors may differ: ${why}` })
 }
 
 const exitBroken = 65
