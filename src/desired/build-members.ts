@@ -16,7 +16,7 @@ import type { PeerNameStage } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { Additions } from './additions.ts'
 import { memberLeafName } from './certificate-names.ts'
-import { certificateFiles, trustBundles, type NamedRequest } from './certificate-requests.ts'
+import { certificateFiles, trustTexts, type NamedRequest } from './certificate-requests.ts'
 import { desiredFeatureFiles } from './feature-files.ts'
 import type { BroughtBinaries } from './fetch-binaries.ts'
 import { differing, textFile, type DesiredFile } from './file.ts'
@@ -77,7 +77,7 @@ function desiredMember(
   const at = layoutOf(cluster)
   const architecture = host.architecture ?? 'amd64'
   const unit = unitText(cluster, node, host.systemd)
-  const trust = Object.values(trustBundles(store)).map((bundle) => Buffer.from(bundle).toString())
+  const trust = trustTexts(store)
   const running = host.process?.environment['DEPLOYED_UNIT']
   const dialed = dialedName(node, store?.leaf(memberLeafName(cluster, node.name), 'server')?.certificate)
   // With a signer, the scripts on a host read this name when they run, as a renewal may change it.

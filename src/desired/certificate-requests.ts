@@ -223,9 +223,14 @@ export function certificateFiles(
   ]
 }
 
-export function trustBundles(store: PkiStore | undefined): { client: Uint8Array; peer: Uint8Array } {
+function trustBundles(store: PkiStore | undefined): { client: Uint8Array; peer: Uint8Array } {
   if (store === undefined) return { client: standIn('CA bundle'), peer: standIn('CA bundle') }
   return { client: Buffer.from(bundleOf(admittedAsClients(store))), peer: Buffer.from(bundleOf(store.trust().peer)) }
+}
+
+/** The bundles whose checksum a member's process has in `DEPLOYED_TRUST`. */
+export function trustTexts(store: PkiStore | undefined): string[] {
+  return Object.values(trustBundles(store)).map((bundle) => Buffer.from(bundle).toString())
 }
 
 type Rights = Pick<DesiredFile, 'mode' | 'owner' | 'group'>

@@ -1,20 +1,22 @@
 import { DeployError, refusedError, usageError, type ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
+import { checksumOf } from '#deployed/service/deployed-unit.ts'
 import { refuseForbiddingCa } from '#desired/ca-limits.ts'
-import { adminName } from '#desired/certificate-requests.ts'
+import { adminName, trustTexts } from '#desired/certificate-requests.ts'
 import { hostsClockMs, issueTimes, refuseWrongClock } from '#desired/issue-times.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import { type Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import { deliver, refuseUndeliverable } from '#features/delivery/api.ts'
+import type { NodeName } from '#inventory/model.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { voters } from '#observe/members.ts'
-import type { ObservedState } from '#observe/state.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { NextCa } from '#pki/next-ca.ts'
 import { differsFromSigner } from '#pki/signer/differs.ts'
 import type { PkiStore } from '#pki/store.ts'
-import { confirmRestarts } from '#session/confirm.ts'
+import { confirmRestarts, confirmUnavoidableDowntime } from '#session/confirm.ts'
 import { confirmedIf, type Verdict } from '#session/operation/claims.ts'
 import { beginOperation } from '#session/operation/record.ts'
 import { runOperation, type BeforeRun, type Plan } from '#session/operation/run.ts'
@@ -111,8 +113,11 @@ async function decide(
     needs: { pki: true, clientFiles: true },
     ask: async () => {
       if (expiry !== undefined && own === undefined) await agreeToRestart(session, expiry)
-      if (expiry === undefined && restartsMembers(rotation, own))
-        await confirmRestarts(session, options, 'to trust other CAs', observed)
+      if (expiry !== undefined) return
+      const why = 'to trust other CAs'
+      if (restartsMembers(rotation, own)) await confirmRestarts(session, options, why, observed)
+      else if (aborting && (!handedOut || options.pause === false))
+        await confirmUnavoidableDowntime(session, options, { names: trustingNewCa(store, observed), why }, observed)
     },
     snapshot: { of: session },
     run: (_, about) => runRotation(rotation, { ...about, intent: { ...about.intent, elsewhere: whole.connections } }),
@@ -144,6 +149,16 @@ function restartsMembers({ options, store, from, aborting, handedOut }: Rotation
   if (!aborting) return skipsPauses || caTargetOf(store, from) === 'trust the old'
   // Members that have not reached the first pause may need no restart to go back.
   return (own?.told.length ?? 0) > 0 && (!handedOut || skipsPauses)
+}
+
+/** The running members that must restart to go back. An interrupted rollback may have dropped the new CA from `pki/` already. */
+function trustingNewCa(store: PkiStore, observed: ObservedState): NodeName[] {
+  const stored = checksumOf(...trustTexts(store))
+  return reachedHosts(observed)
+    .filter(
+      ([, { process }]) => process && (process.environment['DEPLOYED_TRUST'] === stored) === (store.next !== undefined),
+    )
+    .map(([name]) => name)
 }
 
 /** Returns the reason if no rotation is unfinished and none must begin. */
