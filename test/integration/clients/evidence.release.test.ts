@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
 
 import type { DiagnosisJson } from '#features/diagnose/model.ts'
@@ -50,6 +52,8 @@ test(
   'a young cluster with a quiet log, and a monitor on the machine of a nightly job, raise no alarm',
   long,
   async () => {
+    // diagnose attributes a rejection to `up` until 2 s after its end, and this caller tries only once.
+    await sleep(2000)
     await hostOutput('node4', `bash -c 'echo GET / >/dev/tcp/${labHost('node2').address}/2379'`)
     await startOn('node4', 'app', `while :; do app --endpoints ${urlOf('node1')} --cacert /etc/app/ca.crt get a; done`)
     const run = await site.run('diagnose')
