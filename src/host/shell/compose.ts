@@ -36,7 +36,7 @@ export function composeScript(nonce: string, body: string, beside?: Beside): Buf
 
 /** The script of a command that needs one round trip. */
 export function composeRun(blocks: readonly Script[], afterFailure: 'stop' | 'continue', guard = ''): string {
-  return `ed_mark begin\n${guard}\n${composeBlocks(blocks, afterFailure)}\ned_done`
+  return `ed_mark begin\n${guard}\n${composeBlocks(blocks, afterFailure)}\ned_exit`
 }
 
 // `eval` limits a syntax error to the subshell of this block. Do not add `||` after the subshell: it would disable
@@ -52,7 +52,7 @@ function composeBlock(block: Script, index: number, afterFailure: 'stop' | 'cont
     // Also after a failure, as the script may have rolled its change back.
     ...(block.changes === true ? ['save_changes || [ "$ed_code" -ne 0 ] || ed_code=1'] : []),
     `ed_mark end ${index} "$ed_code"`,
-    afterFailure === 'stop' ? `[ "$ed_code" -eq 0 ] || { ed_done; exit 0; }` : ':',
+    afterFailure === 'stop' ? `[ "$ed_code" -eq 0 ] || ed_exit` : ':',
   ].join('\n')
 }
 

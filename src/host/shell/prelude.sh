@@ -12,7 +12,9 @@ ed_nl='
 # shellcheck disable=SC2154 # compose.ts sets it
 ed_mark() { printf '%s %s\n' "$ed_nonce" "$*"; }
 ed_done() { ed_mark 'done'; printf '%s done\n' "$ed_nonce" >&2; }
+ed_exit() { ed_done; ed_await_reader; exit 0; }
 
+. ./await-reader.sh
 . ./durable.sh
 . ./sync-files.sh
 

@@ -103,6 +103,24 @@ if (!isReleaseRun)
       },
     )
 
+    it.each(['ssh2', 'openssh'] as const)('loses no output while sshd pauses, with %s', async (transport) => {
+      await recordSudo('node2', '')
+      const host = await logIn(target('node2', user, { transport }), onTestFinished)
+      // Each line is a write of its own, so that few fill the socket of sshd.
+      const text = `paused=$(pgrep -u ${user} -x sshd); kill -s STOP $paused
+        (sleep 1; kill -s CONT $paused) >/dev/null 2>&1 &
+        for line in $(seq 1000); do /bin/echo $line; done; seq 15000`
+      const lines = 16_000
+      const { blocks } = await host.run([{ text }], runOptions())
+      expect(blocks[0]?.stdout.match(/\n/g)).toHaveLength(lines)
+
+      let streamed = ''
+      const onOutput = (_: string, bytes: Uint8Array): undefined => void (streamed += Buffer.from(bytes).toString())
+      expect(await host.stream(['sh', '-c', text], { ...runOptions(), onOutput })).toEqual({ kind: 'exit', code: 0 })
+      expect(streamed.match(/\n/g)).toHaveLength(lines)
+      await expect.poll(() => leftOf(user), { timeout: 5000 }).toBe('')
+    })
+
     it.each(['', ', use_pty'])(
       'leaves nothing when the next controller ends its script (log_input%s)',
       async (defaults) => {
