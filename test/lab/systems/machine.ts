@@ -58,6 +58,8 @@ export async function startMachine(host: NodeName, system: System, { hasOwnTime 
       qemu.kill('SIGKILL')
       await ended
       await run('ip', ['link', 'delete', tap])
+      // Otherwise packets for the host go to the machine's MAC address for up to a minute.
+      await run('ip', ['neighbour', 'flush', 'dev', lab.LAB_BRIDGE])
       rmSync(folder, { recursive: true })
       await labWipe(host)
     },
