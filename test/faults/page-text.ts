@@ -39,7 +39,7 @@ A trial that fails is repeated once alone, and counts as failed if it fails agai
 
 ## Result
 
-\`npm run test:faults\` writes this page.
+\`npm run test:faults\` writes this page. The trials ran on the commits below, and are not repeated after each later fix.
 
 **${outcomes.length - failed} trials passed and ${failed} did not, with ${kills} kills.**
 
