@@ -5,6 +5,8 @@ export interface Problem {
   error: DeployError
   /** The problem is only printed, and the run continues. */
   warning?: true
+  /** The warning leads to no outage and no loss if nobody acts. Every other warning gives `status` the exit code 4. */
+  isNote?: true
   /** This flag allows the change in spite of the problem. Only the quorum check sets it. */
   allowedBy?: '--allow-downtime'
 }
@@ -17,6 +19,11 @@ export function errorOn(host: string, facts: ErrorFacts): Problem {
 /** A problem that is reported, but does not stop the run. */
 export function warningOn(host: string, facts: ErrorFacts): Problem {
   return { ...errorOn(host, facts), warning: true }
+}
+
+/** A warning that needs no person. */
+export function noteOn(host: string | undefined, facts: ErrorFacts): Problem {
+  return { error: new DeployError({ host, ...facts }), warning: true, isNote: true }
 }
 
 export function asWarnings(problems: readonly Problem[]): Problem[] {

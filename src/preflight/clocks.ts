@@ -1,5 +1,4 @@
-import { DeployError } from '#base/errors.ts'
-import { warningOn, type Problem } from '#engine/problem.ts'
+import { noteOn, type Problem } from '#engine/problem.ts'
 import { durationText, offsetsOf, type Offset } from '#observe/clock-offsets.ts'
 import type { ObservedState } from '#observe/state.ts'
 
@@ -20,7 +19,7 @@ export function clockProblems(observed: ObservedState): Problem[] {
   const isAhead = others.every((other) => one.least > other.most)
   const way = isBehind ? 'behind' : isAhead ? 'ahead of' : 'away from'
   return [
-    warningOn(one.name, {
+    noteOn(one.name, {
       code: 'clocks-differ',
       message: `its clock is at least ${durationText(least)} ${way} that of ${others.map(({ name }) => name).join(', ')}`,
       tried: 'compare the clocks',
@@ -37,12 +36,12 @@ function controllerProblems(hosts: readonly Offset[]): Problem[] {
   const [behind, ahead] = [Math.min(...hosts.map(({ least }) => least)), -Math.max(...hosts.map(({ most }) => most))]
   if (hosts.length === 0 || Math.max(behind, ahead) < harmlessMs) return []
   const way = behind > ahead ? `${durationText(behind)} behind` : `${durationText(ahead)} ahead of`
-  const error = new DeployError({
+  const facts = {
     code: 'controller-clock-wrong',
     message: `the controller's clock is at least ${way} the clocks of the hosts`,
     next: 'synchronise the clocks (chrony, systemd-timesyncd); certificates depend on them',
-  })
-  return [{ error, warning: true }]
+  }
+  return [noteOn(undefined, facts)]
 }
 
 const harmlessMs = 5 * 60_000

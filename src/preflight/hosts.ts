@@ -1,6 +1,6 @@
 import { suggest, words } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
-import { asWarnings, concerns, warningOn, type Problem } from '#engine/problem.ts'
+import { asWarnings, concerns, noteOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { checkOtherEtcd } from '#observe/foreign/other-processes.ts'
 import { formerConfigOf } from '#observe/foreign/ownership.ts'
@@ -126,7 +126,7 @@ function formerConfigProblems(cluster: Cluster, observed: ObservedState): Proble
     // These hosts have reported the path, which is untrusted, so the suggested command must run only on them.
     const on = hosts.length !== cluster.nodes.length && words`--on ${hosts.join(',')}`
     const script = `grep -qsF ${tlsDir}/ /proc/[0-9]*/environ || rm -r ${tlsDir} ${adminDir}`
-    return warningOn(hosts.join(', '), {
+    return noteOn(hosts.join(', '), {
       message: `the inventory sets paths.config to ${cluster.paths.config}; the private keys in ${tlsDir} and ${adminDir} stay there`,
       next: [
         'after up, delete them; this command keeps them while a member still uses them:',

@@ -1,5 +1,5 @@
 import { areInstalled } from '#desired/installed-binaries.ts'
-import { warningOn, type Problem } from '#engine/problem.ts'
+import { noteOn, warningOn, type Problem } from '#engine/problem.ts'
 import type { HostCluster, Node } from '#inventory/model.ts'
 import type { ReachedHost } from '#observe/state.ts'
 
@@ -14,7 +14,7 @@ export function packageProblems(cluster: HostCluster, { name }: Node, on: Reache
     const deletes = [paths.data, paths.wal].some(isInUsualDirectory)
     if (isRemoved && (deletes || service.user === 'etcd'))
       return [
-        warningOn(name, {
+        noteOn(name, {
           code: 'package-not-purged',
           message: `the package ${it} was removed, but not purged: a purge would delete /var/lib/etcd and the user etcd`,
           next: `to purge it and keep both, on ${name}: rm /var/lib/dpkg/info/${it}.postrm && dpkg --purge ${it}`,
@@ -43,7 +43,7 @@ export function packageProblems(cluster: HostCluster, { name }: Node, on: Reache
 export function kubeadmProblems({ paths, backup }: HostCluster, { name }: Node, on: ReachedHost): Problem[] {
   if (on.hasKubeadm !== true || ![paths.data, paths.wal, backup?.directory].some(isInUsualDirectory)) return []
   return [
-    warningOn(name, {
+    noteOn(name, {
       code: 'kubeadm-deletes-data',
       message: 'kubeadm is installed, and kubeadm reset empties /var/lib/etcd even if etcd is external',
       next: [

@@ -3,7 +3,7 @@ import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { unitChecksum } from '#deployed/member-env.ts'
 import { openLocalhostProblems } from '#desired/open-localhost.ts'
-import { warningOn, type Problem } from '#engine/problem.ts'
+import { noteOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { v2Warnings } from '#observe/data/v2-keys.ts'
 import { newerFiles, newerText } from '#observe/foreign/newer-files.ts'
@@ -56,7 +56,7 @@ function hasMuchFreeSpace({ etcd }: ReachedHost): boolean {
 }
 
 function remark(hosts: readonly NodeName[], headline: Headline, next: string): Problem[] {
-  return hosts.length === 0 ? [] : [warningOn(hosts.join(', '), { ...headline, next })]
+  return hosts.length === 0 ? [] : [noteOn(hosts.join(', '), { ...headline, next })]
 }
 
 function runsPreviousUnit(cluster: Cluster, { process, files }: ReachedHost): boolean {

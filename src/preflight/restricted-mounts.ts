@@ -1,5 +1,5 @@
 import { layoutOf } from '#deployed/layout.ts'
-import { errorOn, warningOn, type Problem } from '#engine/problem.ts'
+import { errorOn, noteOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { pathKey } from '#inventory/paths/path-key.ts'
@@ -43,7 +43,7 @@ export function restrictionProblems(cluster: Cluster, name: NodeName, on: Reache
     ...(on.files.has(at.wrapper) || wrapperPlaces(cluster, on, 'etcdctl').length > 0
       ? []
       : [
-          warningOn(name, {
+          noteOn(name, {
             code: 'wrapper-not-installed',
             message: `${at.wrapper} cannot be installed, as its file system is mounted ${restrictionOf(at.wrapper, on) === 'ro' ? 'read-only' : 'noexec'}; the member does not need it`,
             next: `set paths.wrapper to another directory. Or to use etcdctl on ${name}, pass endpoint and certificate yourself: ${at.etcdctl} --endpoints … --cacert ${at.adminCa} --cert ${at.adminCert} --key ${at.adminKey}`,

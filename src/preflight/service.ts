@@ -1,7 +1,7 @@
 import { layoutOf } from '#deployed/layout.ts'
 import { memberEnv } from '#deployed/member-env.ts'
 import { wordsOf } from '#deployed/service/unit-lines.ts'
-import { refusalOn, warningOn, type Problem } from '#engine/problem.ts'
+import { refusalOn, noteOn, type Problem } from '#engine/problem.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
 import { judgeForeignSetting } from '#etcd/settings/foreign-setting.ts'
 import type { Cluster, HostCluster, Node } from '#inventory/model.ts'
@@ -48,7 +48,7 @@ interface Finding {
 function problemsOf({ service }: Cluster, { name }: Node, { path, what, why, next, isHarmless }: Finding): Problem[] {
   const [variable = ''] = what.split('=')
   const where = path ?? "systemd's environment"
-  if (isHarmless) return [warningOn(name, { code: 'foreign-setting', message: `${where} sets ${what}: ${why}`, next })]
+  if (isHarmless) return [noteOn(name, { code: 'foreign-setting', message: `${where} sets ${what}: ${why}`, next })]
   const isOfManager = path === undefined || !/\.service\.d\//.test(path)
   const reload = isOfManager && path?.includes('system.conf') === true ? 'daemon-reexec' : 'daemon-reload'
   return refusalOn(name, {

@@ -1,6 +1,6 @@
 import type { ErrorFacts } from '#base/errors.ts'
 import { hiddenBy, type Hiding } from '#deployed/service/sandbox.ts'
-import { warningOn, type Problem } from '#engine/problem.ts'
+import { noteOn, type Problem } from '#engine/problem.ts'
 import { envName } from '#etcd/settings/settings.ts'
 import { InventoryMistake } from '#inventory/mistake.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
@@ -33,7 +33,7 @@ function hiddenLogs(cluster: Cluster, node: Node, on: ReachedHost): Problem[] {
   const next = `use /var/log/${cluster.service.name}/etcd.log: systemd creates this directory`
   return hiddenFiles(cluster, node, on, 'log-outputs', outputs).flatMap(({ file, line }) => {
     if (line === 'PrivateTmp')
-      return warningOn(node.name, {
+      return noteOn(node.name, {
         message: `${file} is only visible to etcd, which has its own /tmp (${line})`,
         next,
       })

@@ -1,5 +1,5 @@
 import { manual } from '#base/manual.ts'
-import { errorOn, warningOn, type Problem } from '#engine/problem.ts'
+import { errorOn, noteOn, type Problem } from '#engine/problem.ts'
 import type { Node } from '#inventory/model.ts'
 import type { ReachedHost } from '#observe/state.ts'
 
@@ -33,7 +33,7 @@ export function systemProblems({ name }: Node, on: ReachedHost): Problem[] {
 export function recorderProblems({ name }: Node, { recorder }: Pick<ReachedHost, 'recorder'>): Problem[] {
   if (recorder === undefined) return []
   return [
-    warningOn(name, {
+    noteOn(name, {
       message: `${recorder} records the SSH sessions of etcd-deploy: private keys and snapshots may end up in its log`,
       tried: 'look for a recorder among the parent processes of the shell',
       next: `exclude the SSH user from the recording, or protect that log like the keys: see ${manual('docs/security.md')}`,

@@ -53,9 +53,14 @@ export interface StatusWarning {
   host: string | undefined
   message: string
   next: string[]
-  isError?: true
-  needsAttention?: true
+  severity: Severity
 }
+
+/**
+ * `error` gives exit code 1: data is wrong, or a member does not work. `attention` gives 4: an outage or a loss follows
+ * if nobody acts, or a check of that kind could not run. A `note` leaves the exit code at 0.
+ */
+export type Severity = 'error' | 'attention' | 'note'
 
 /** A gauge of Prometheus. */
 export interface Metric<Json> {

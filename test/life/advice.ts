@@ -86,7 +86,7 @@ function answerOfStatus(status: ClusterStatus, { isAuthOn, isPaused }: Pick<Mode
   const findings = [
     ...(isWaiting || status.operation === null ? [] : [status.operation]),
     ...(isWaiting ? [] : drift.refused),
-    ...warnings.filter(({ isError, needsAttention }) => isError ?? needsAttention),
+    ...warnings.filter(({ severity }) => severity !== 'note'),
     ...members.filter(({ health }) => health !== 'healthy'),
   ]
   // `status` leaves these conclusions to its reader.

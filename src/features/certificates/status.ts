@@ -82,7 +82,7 @@ function unexpectedCertificates(facts: StatusFacts): StatusWarning[] {
     const path = certificatePath(facts, use)
     const message = `it presents another ${use} certificate (serial ${served.certificate.serial}) than the one in ${path} (serial ${file.serial})`
     const next = ['etcd reads the file at every handshake, so check whether another program uses the port']
-    return [{ host, message, next }]
+    return [{ host, message, next, severity: 'attention' }]
   })
 }
 
@@ -91,7 +91,7 @@ function keylessWarnings({ cluster, observed }: StatusFacts, pki: PkiStore | und
   if (pki === undefined || pki.canIssue || cluster.pki.signer !== undefined) return []
   if (reachedHosts(observed).some(([, on]) => on.operation !== undefined)) return []
   const message = 'pki/ lacks the key of the CA, so members get no new certificates'
-  return [{ host: undefined, message, next: [`replace the CA: ${suggest`rotate-certs --ca`}`] }]
+  return [{ host: undefined, message, next: [`replace the CA: ${suggest`rotate-certs --ca`}`], severity: 'attention' }]
 }
 
 function rejectedWarnings({ rejected = [] }: StatusFacts): StatusWarning[] {
@@ -100,6 +100,7 @@ function rejectedWarnings({ rejected = [] }: StatusFacts): StatusWarning[] {
     code: 'peer-source-rejected',
     message: `its peers reject connections from ${address}, as its certificate does not name this address`,
     next: [`add '${address}' to nodes.${member}.sans in the inventory, then: ${suggest`up`}`],
+    severity: 'attention',
   }))
 }
 

@@ -135,6 +135,6 @@ function highest(numbers: readonly number[]): number {
 /** One failed run is no emergency: the next one catches up, and so do the other hosts. */
 function warningsOf({ host, failed, notListed }: HostJournal): StatusWarning[] {
   const next = [`to try again: ${suggest`backup now --on ${host}`}`]
-  if (notListed !== undefined) return [{ host, message: notListedText(notListed), next: [], needsAttention: true }]
-  return failed === undefined ? [] : [{ host, ...journalFailed(failed), next }]
+  if (notListed !== undefined) return [{ host, message: notListedText(notListed), next: [], severity: 'attention' }]
+  return failed === undefined ? [] : [{ host, ...journalFailed(failed), next, severity: 'note' }]
 }

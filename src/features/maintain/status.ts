@@ -120,7 +120,7 @@ function warningsOf(
       message: `the last run of maintain has failed, at ${minuteOf(lastRun.time)} on ${lastRun.controller}`,
       next: [`run it, and see the cause: ${suggest`maintain`}`],
     })
-  return warnings.map((warning) => ({ ...warning, host: undefined, needsAttention: true }))
+  return warnings.map((warning) => ({ ...warning, host: undefined, severity: 'attention' }))
 }
 
 function minuteOf(time: string): string {

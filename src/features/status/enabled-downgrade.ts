@@ -22,7 +22,7 @@ export function downgradeWarnings(
       code: 'downgrade-enabled',
       message: `a downgrade to ${status.downgradeTo} was enabled without etcd-deploy, and keeps the cluster at that version`,
       next: [`cancel it: ${suggest`exec --sudo --on ${host} -- ${layoutOf(cluster).wrapper} downgrade cancel`}`],
-      needsAttention: true as const,
+      severity: 'attention' as const,
     }
   })
   return warnings.slice(0, 1)

@@ -10,7 +10,7 @@ import { memberCertificates } from '#observe/member-certificates.ts'
 import { failedLinks } from '#observe/network/failed-links.ts'
 import { reached, reachedHosts, type ReachedHost } from '#observe/state.ts'
 import { isRestore } from '#preflight/typed-operation.ts'
-import type { StatusSection } from '#session/status-section.ts'
+import type { StatusSection, StatusWarning } from '#session/status-section.ts'
 import { noColors } from '#ui/colors.ts'
 import { judge, votes, type Judged } from './health.ts'
 import { brokenLinks, links, withoutFutileRestart } from './links.ts'
@@ -64,9 +64,18 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     operation: operationStatus(reading),
     drift: driftStatus(reading, logins),
     ...(Object.assign({}, ...parts.map(({ json }) => json)) as SectionsJson),
-    warnings: warnings.map((warning) => ({ ...warning, host: warning.host ?? null })),
+    warnings: warnings.map(warningJson),
   }
   return { ...status, ...adviceOf(status, sections), exitCode: exitCodeFor(status, sections) }
+}
+
+function warningJson(warning: StatusWarning): ClusterStatus['warnings'][number] {
+  return {
+    ...warning,
+    host: warning.host ?? null,
+    ...(warning.severity === 'error' && { isError: true }),
+    ...(warning.severity === 'attention' && { needsAttention: true }),
+  }
 }
 
 /** The keys of a section have only facts, such as a backup that is due. Its advice is in its lines. */
@@ -207,12 +216,12 @@ function exitCodeFor(
     members.some(({ health, hostReached, inInventory }) => health !== 'healthy' || (inInventory && !hostReached)) ||
     members.some(({ dataDeleted }) => dataDeleted === true) ||
     brokenLinks.length > 0 ||
-    status.warnings.some(({ isError }) => isError === true) ||
+    status.warnings.some(({ severity }) => severity === 'error') ||
     (status.integrity?.verdict ?? 'equal') !== 'equal' ||
     (alarms?.length ?? 0) > 0
   if (broken) return 1
   if (sections.some((section) => section.needsAttention(status))) return 4
-  if (status.warnings.some(({ needsAttention }) => needsAttention === true)) return 4
+  if (status.warnings.some(({ severity }) => severity === 'attention')) return 4
   const differs = drift.changes.length > 0 || drift.refused.length > 0
   return differs || operation !== null ? 4 : 0
 }

@@ -13,7 +13,14 @@ export async function historyWarnings(
   const { retentionAdvice, observeCompactor } = await import('#observe/data/compactor.ts')
   if ((await observeCompactor(context, observed).catch(() => 'unknown')) !== 'none') return []
   const message = 'the history of the keys grows until it fills the quota, as neither etcd nor a client compacts it'
-  return [{ host: undefined, message, next: [retentionAdvice(), `to free the space now: ${suggest`space --reclaim`}`] }]
+  return [
+    {
+      host: undefined,
+      message,
+      next: [retentionAdvice(), `to free the space now: ${suggest`space --reclaim`}`],
+      severity: 'attention',
+    },
+  ]
 }
 
 type History = Pick<MemberMetrics, 'history' | 'dbSizeInUseBytes' | 'quotaBytes'>

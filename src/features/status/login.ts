@@ -8,6 +8,6 @@ import type { StatusReading } from './reading.ts'
 export function loginWarnings({ cluster, observed }: StatusReading): StatusReading['warnings'] {
   const refusing = reachedHosts(observed).filter(([, on]) => lacksLogin(on))
   if (refusing.length === 0) return []
-  const isError = refusing.some(([, on]) => on.found === undefined)
-  return authProblems(cluster, observed).map(({ error }) => ({ ...warningOf(error), ...(isError && { isError }) }))
+  const severity = refusing.some(([, on]) => on.found === undefined) ? 'error' : 'note'
+  return authProblems(cluster, observed).map(({ error }) => ({ ...warningOf(error), severity }))
 }

@@ -9,6 +9,7 @@ import type { MaintenanceStatus } from '#features/maintain/api.ts'
 import type { AlarmStatus, ClusterAlarm } from '#observe/cluster-alarms.ts'
 import type { Integrity } from '#observe/integrity/compare-hashes.ts'
 import type { CertificateStatus } from '#observe/member-certificates.ts'
+import type { Severity } from '#session/status-section.ts'
 
 /**
  * The object that `etcd-deploy status --json` prints. `null` always means unknown. New keys may be added at any time.
@@ -48,9 +49,11 @@ export interface ClusterStatus extends SectionsJson, Suggesting {
     host: string | null
     message: string
     next: string[]
-    /** This finding makes the exit code 1. */
+    /** `error` makes the exit code 1, and `attention` 4. A `note` leaves it alone. */
+    severity: Severity
+    /** Present if the severity is `error`. */
     isError?: true
-    /** This finding makes the exit code 4. */
+    /** Present if the severity is `attention`. */
     needsAttention?: true
   }[]
   /**

@@ -16,6 +16,6 @@ export async function readPeerNames(context: ObserveContext, before: ObservedSta
   return problems.map(({ error }) => ({
     ...warningOf(error),
     message: `${error.message}, so a restarted member may not join again`,
-    needsAttention: true,
+    severity: 'attention',
   }))
 }

@@ -4,6 +4,7 @@ import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { wireCredentials } from '#desired/peer-port.ts'
 import type { OperationRecord } from '#engine/operation.ts'
+import type { Problem } from '#engine/problem.ts'
 import { runScript } from '#engine/run-script.ts'
 import { starterText } from '#etcd/found-member.ts'
 import { observeMembers } from '#found/observe-members.ts'
@@ -122,12 +123,11 @@ export async function readStatus(
     .filter(({ warning, error }) => warning === true && !(error instanceof EndedMemberWarning))
     .concat(checkRevoked(cluster, pki), checkUnshared(cluster, observed))
     .concat(namesDeletedData(drift) || isRestore(unfinished) ? [] : checkDeletedData(cluster, observed))
-    .map(({ error }) => error)
   const ofEnded = ended.flatMap((member) => endedWarnings(cluster, member, endedStates?.get(member), asked))
   const local = hasEndedElsewhere(observed, operation) ? undefined : operation
   const allWarnings = [
     ...(ofPki.length > 0 ? ofPki : missingPkiWarnings(drift)),
-    ...warnings.map(warningOf),
+    ...warnings.map(statusWarning),
     ...downgradeWarnings(cluster, observed, unfinished),
     ...ofEnded,
     ...names,
@@ -155,16 +155,20 @@ export async function readStatus(
   }
 }
 
+function statusWarning({ error, isNote }: Problem): StatusWarning {
+  return { ...warningOf(error), severity: isNote === true ? 'note' : 'attention' }
+}
+
 /** The drift lacks this refusal on a controller without `pki/`, or if another one comes first. */
 function namesDeletedData(drift: ObservedDrift): boolean {
   return drift.kind === 'seen' && drift.refused.some(({ code }) => code === 'data-deleted')
 }
 
-/** A controller that only watches needs no `pki/`, so this leaves the exit code alone. */
 function missingPkiWarnings(drift: ObservedDrift): StatusWarning[] {
   if (drift.kind !== 'not-seen' || drift.cause?.code !== 'pki-missing') return []
   const { code, next } = drift.cause
-  return [{ host: undefined, code, message: 'this controller has no pki/, so it cannot renew certificates', next }]
+  const message = 'this controller has no pki/, so it can check neither the drift nor the certificates of clients'
+  return [{ host: undefined, code, message, next, severity: 'attention' }]
 }
 
 /** Checks the hosts as part of the unfinished operation. Otherwise its refusal of other commands would count as drift. */
@@ -198,7 +202,8 @@ function endedWarnings(
   if (!serves && state === 'stopped') return []
   const does = serves ? 'still serves clients' : state === 'runs' ? 'still runs' : 'may still run'
   const warning = warningOf(endedWarning(cluster, member, does))
-  return [{ ...warning, ...(member.gone === true && does !== 'may still run' && { isError: true as const }) }]
+  if (does === 'may still run') return [{ ...warning, severity: 'note' }]
+  return [{ ...warning, severity: member.gone === true ? 'error' : 'attention' }]
 }
 
 /** If `pki/` cannot be opened, `status` continues but reports why. Otherwise a good copy would look incomplete. */
@@ -208,7 +213,7 @@ async function readPki(state: StoredState): Promise<{ pki: PkiStore | undefined;
   } catch (error) {
     const warning =
       error instanceof DeployError ? warningOf(error) : { host: undefined, message: (error as Error).message, next: [] }
-    return { pki: undefined, ofPki: [warning] }
+    return { pki: undefined, ofPki: [{ ...warning, severity: 'attention' }] }
   }
 }
 

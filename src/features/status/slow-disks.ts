@@ -15,7 +15,9 @@ export async function readSlowDisks(
     const { readHardware } = await import('#observe/disk/hardware.ts')
     const { slowDisk } = await import('#preflight/slow-disk.ts')
     const found = slowDisk(disk, await readHardware(context, host).catch(() => undefined))
-    return found === undefined ? [] : [{ host, ...found, next: [...found.next, measureNow()] }]
+    return found === undefined
+      ? []
+      : [{ host, ...found, next: [...found.next, measureNow()], severity: 'note' as const }]
   })
   return (await Promise.all(warnings)).flat()
 }

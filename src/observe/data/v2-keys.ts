@@ -34,7 +34,7 @@ export function v2Warnings(observed: ObservedState): Problem[] {
   const message = v2Sentence(v2KeysOf(observed))
   if (message === undefined) return []
   const next = `save them separately, or move them to the v3 API: see "Keys of the v2 API" in ${manual('docs/upgrades.md')}`
-  return [{ error: new DeployError({ message, next }), warning: true }]
+  return [{ error: new DeployError({ message, next }), warning: true, isNote: true }]
 }
 
 export function warnOfV2Keys({ emit }: { emit: Emit }, observed: ObservedState): void {

@@ -1,7 +1,7 @@
 import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { loginLayoutOf, needsPassword } from '#deployed/login/layout.ts'
-import { warningOn, type Problem } from '#engine/problem.ts'
+import { noteOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, HostCluster } from '#inventory/model.ts'
 import { isRemoved } from '#observe/members.ts'
 import type { ObservedState } from '#observe/state.ts'
@@ -12,7 +12,7 @@ export function leftProblems(cluster: Cluster, left: readonly Left[], observed: 
   return left
     .filter((each) => !isMoot(cluster, each) && isRemoved(each.memberId, observed))
     .map(({ node, since }) =>
-      warningOn(node.name, {
+      noteOn(node.name, {
         message: `removed from the cluster on ${since.slice(0, 10)}, but its host still needs a cleanup: ${cleanupRisk}`,
         next: [
           ...(node.name === node.peer.address ? [] : [`once the host answers: ${suggest`member remove ${node.name}`}`]),

@@ -35,5 +35,5 @@ function knownBugs(version: string, auth: Auth | undefined): Problem[] {
       ...lockoutProblems(auth, version, fixed).flatMap((each) => [`but ${each.error.message}`, ...each.error.next]),
     ],
   })
-  return [{ error, warning: true }]
+  return [{ error, warning: true, isNote: true }]
 }

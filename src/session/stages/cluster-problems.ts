@@ -1,5 +1,5 @@
 import { suggest } from '#base/suggest.ts'
-import { concerns, warningOn, type Problem } from '#engine/problem.ts'
+import { concerns, noteOn, type Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { setAsideAt } from '#observe/data/archived-data.ts'
 import { reachedHosts, withHost, type ObservedState } from '#observe/state.ts'
@@ -110,7 +110,7 @@ function archivedData(cluster: Cluster, { restores, recorded }: ProviderOptions,
   // Without `pki/`, a running cluster does not count as formed. Advice to replace its data would be wrong.
   if (reachedHosts(observed).some(([, { process }]) => process !== undefined)) return []
   return setAsideAt(cluster, observed).map(({ hosts, folders }) =>
-    warningOn(hosts.join(', '), {
+    noteOn(hosts.join(', '), {
       message: `the data of an earlier cluster is in ${folders.join(' and ')}; the new cluster starts without it`,
       next: `to use this data instead, copy its snap/db, then: ${suggest`snapshot restore --replace db --skip-hash-check`}`,
     }),

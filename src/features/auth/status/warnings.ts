@@ -22,7 +22,7 @@ function offWarning(): StatusWarning {
     host: undefined,
     message: 'the inventory has auth, but authentication is off: every client may read and change all keys',
     next: [`turn it on: ${suggest`auth enable`}`],
-    needsAttention: true,
+    severity: 'attention',
   }
 }
 
@@ -40,6 +40,7 @@ function bypassWarnings({ observed }: StatusFacts): StatusWarning[] {
       host: undefined,
       message: `in etcd ${version}, users can get around their permissions (${known.map(({ id }) => id).join(', ')})`,
       next: [`upgrade to ${fixed} or newer before you rely on the roles`],
+      severity: 'note',
     }
   })
 }
@@ -56,7 +57,7 @@ function memberLoginWarnings({ cluster, observed }: StatusFacts, users: FoundAut
       host,
       message: `every client can act as the user ${cn} at the JSON gateway, because the member's certificate has this common name`,
       next: [`rename the user; or, if another tool has issued the certificate, replace it: ${suggest`rotate-certs`}`],
-      needsAttention: true,
+      severity: 'attention',
     }
   })
 }
@@ -71,7 +72,7 @@ export function mixedTokenWarnings({ observed }: StatusFacts): StatusWarning[] {
       host: simple.join(', '),
       message: `the members differ in their login tokens: with authentication on, these ${guessableTokens}`,
       next: [`restart the remaining members: ${suggest`up`}`],
-      needsAttention: true,
+      severity: 'attention',
     },
   ]
 }
@@ -92,6 +93,7 @@ function tokenWarnings(facts: StatusFacts): StatusWarning[] {
         `${isOwn ? 'remove auth-token from settings, then ' : ''}change to signed tokens: ${suggest`auth enable`}`,
         ...(hasPatroniUser(cluster.auth) ? [`but check your Patroni first: ${oldPatroniCaveat}`] : []),
       ],
+      severity: 'note',
     },
   ]
 }

@@ -31,8 +31,8 @@ export function backupWarnings(facts: StatusFacts, backupHosts: readonly BackupH
     ...listed.flatMap((host) => failedRuns(service.name, host)),
   ]
   return [
-    ...urgent.map(({ error }) => ({ ...warningOf(error), needsAttention: true as const })),
-    ...others.map(({ error }) => warningOf(error)),
+    ...urgent.map(({ error }) => ({ ...warningOf(error), severity: 'attention' as const })),
+    ...others.map(({ error }) => ({ ...warningOf(error), severity: 'note' as const })),
   ]
 }
 

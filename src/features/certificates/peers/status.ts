@@ -17,7 +17,7 @@ export const peerPortSection: StatusSection<object, PkiStore | undefined> = {
     const warning = open ?? notRestarted(facts, pki)
     if (warning === undefined) return { json: {} }
     const { code, message, next = [] } = warning
-    return { json: {}, warnings: [{ host: undefined, code, message, next: [next].flat() }] }
+    return { json: {}, warnings: [{ host: undefined, code, message, next: [next].flat(), severity: 'note' }] }
   },
   needsAttention: () => false,
   lines: () => [],

@@ -27,5 +27,5 @@ export function unrecordedWarnings(facts: StatusFacts, store: PkiStore | undefin
     const trusted = certificatesOnDisk(facts, name, layoutOf(facts.cluster).peerCa).map((ca) => ca.fingerprint)
     return store.trusted.every((generation) => trusted.includes(store.ca(generation, 'peer').fingerprint))
   })
-  return trustsBoth ? [{ host: undefined, ...unrecordedRotation(), needsAttention: true }] : []
+  return trustsBoth ? [{ host: undefined, ...unrecordedRotation(), severity: 'attention' }] : []
 }

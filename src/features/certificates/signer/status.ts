@@ -51,7 +51,7 @@ export const signerSection: StatusSection<Json, SignerFindings> = {
 export function signerStatus(cluster: Cluster, store: PkiStore | undefined, now: Date): SignerFindings {
   if (store === undefined || cluster.tls.mode === 'off') return { requests: [], warnings: [] }
   const warnings = signerDifferences(store).map(({ code, message, next = [] }): StatusWarning => {
-    return { code, host: undefined, message, next: [next].flat(), needsAttention: true }
+    return { code, host: undefined, message, next: [next].flat(), severity: 'attention' }
   })
   try {
     return { requests: store.signing.isByHand ? requestsOf(cluster, store, now) : [], warnings }

@@ -51,7 +51,7 @@ export function clientWarnings(cluster: Cluster, reading: ClientReading): Status
     return {
       host: undefined,
       ...rejectedWarning(cluster, client, connections),
-      ...(needsAttention && { needsAttention }),
+      severity: needsAttention ? 'attention' : 'note',
     }
   })
   if (missing.length === 0) return warnings
@@ -62,6 +62,7 @@ export function clientWarnings(cluster: Cluster, reading: ClientReading): Status
       host: undefined,
       message: `these clients have not returned since a change in the last hour: ${clientsText(cluster, missing, [])}`,
       next: [`give them the current endpoints, and restart them: ${suggest`endpoints`}`],
+      severity: 'note',
     },
   ]
 }

@@ -181,8 +181,8 @@ function refusalLines(refused: ClusterStatus['drift']['refused'], colors: Colors
 }
 
 function warningLines({ warnings }: ClusterStatus, colors: Colors): string[] {
-  return warnings.flatMap(({ host, message, next, isError }) => [
-    markedLine(isError === true ? '✖' : '!', host, message, colors),
+  return warnings.flatMap(({ host, message, next, severity }) => [
+    markedLine(severity === 'error' ? '✖' : '!', host, message, colors),
     ...adviceLines(next).map((line) => `    ${line}`),
   ])
 }

@@ -36,7 +36,7 @@ test.each([
   ['a client that was lost long ago',      4000, { lost }, ''],
 ])('status judges %s', (_, second, parts, expected) => {
   const warnings = clientWarnings(cluster(), readingAt(second, parts))
-  expect(warnings.map(({ code, needsAttention }) => `${code}${needsAttention ? '!' : ''}`).join()).toBe(expected)
+  expect(warnings.map(({ code, severity }) => `${code}${severity === 'attention' ? '!' : ''}`).join()).toBe(expected)
   for (const { message } of warnings) expect(message).toContain(app)
 })
 

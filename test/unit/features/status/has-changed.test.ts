@@ -13,7 +13,7 @@ const withMember = (parts: Partial<MemberStatus>): ClusterStatus => ({
 })
 const withWarning = (message: string): ClusterStatus => ({
   ...healthy,
-  warnings: [{ host: 'node1', message, next: [] }],
+  warnings: [{ host: 'node1', message, next: [], severity: 'note' as const }],
 })
 const withBackup = (ageSeconds: number): ClusterStatus => {
   const newest = { name: 'a', host: 'node1', time: '2026-12-23T00:00:00Z', ageSeconds }

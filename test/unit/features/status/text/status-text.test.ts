@@ -159,7 +159,7 @@ test('the same change of several hosts is shown once', () => {
 })
 
 test('terminal escapes in a host’s text are removed', () => {
-  const warnings = [{ host: 'node1', message: 'clock \u001b[2J\u0007 off', next: [] }]
+  const warnings = [{ host: 'node1', message: 'clock \u001b[2J\u0007 off', next: [], severity: 'note' as const }]
   expect(text(statusOf(reading({}, { warnings })))).toMatch(/^! node1: clock +off$/m)
 })
 
