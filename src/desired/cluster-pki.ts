@@ -5,16 +5,17 @@ import { task } from '#engine/task.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
+import { keepHandedOut } from '#pki/certificate-at-client.ts'
 import type { Certificate } from '#pki/certificate.ts'
 import { library } from '#pki/encoding/x509.ts'
 import type { IssueTimes } from '#pki/leaf.ts'
-import { reissueReasons } from '#pki/reissue.ts'
+import { isInLastThird, reissueReasons } from '#pki/reissue.ts'
 import { crlTimes } from '#pki/revocation/crl-times.ts'
 import { differsFromChain, differsFromSigner } from '#pki/signer/differs.ts'
 import { isSignerOf } from '#pki/signer/issuing-ca.ts'
 import { labelOf } from '#pki/signer/request.ts'
 import type { PeerNameStage } from '#pki/state.ts'
-import type { PkiStore } from '#pki/store.ts'
+import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import { refuseUnwritable } from '#pki/writable.ts'
 import type { StoredState } from '#state/state.ts'
 import { allowedRequest, refuseForbidden } from './ca-limits.ts'
@@ -24,7 +25,7 @@ import { hostsClockMs, issueTimes, refuseClockBefore, refuseWrongClock } from '.
 import { listedRevocations } from './listed-revocations.ts'
 import { refuseUnsignable } from './lost-ca-key.ts'
 import { needsPeerName, withPeerName } from './peer-port.ts'
-import { asksFor, isListExpiring, type Renewal } from './renewal.ts'
+import { asksFor, isListExpiring, isListOld, isOld, isTooShort, type Renewal } from './renewal.ts'
 import { isClientRevoked } from './revoked-clients.ts'
 import { asRequested, fitOf, isSignedElsewhere, lacksNeeded, narrowedRequest } from './signed-certificates.ts'
 import type { CaTarget, StageTarget } from './state.ts'
@@ -34,6 +35,8 @@ export interface PkiOptions {
   emit: Emit
   state: StoredState
   renewal?: Renewal
+  /** Also renews old certificates, if the cluster needs no repair. */
+  renewsOld?: true
   caChange?: CaChange
   /** The only members that get certificates in this run. */
   on?: ReadonlySet<string> | undefined
@@ -66,6 +69,8 @@ export class ClusterPki {
   #listBefore: number | undefined
   /** A member was not healthy when the run began. */
   #isRepair: boolean | undefined
+  /** Decided by the first reading, so that restarts and repairs during the run do not change it. */
+  #renewsOld: boolean | undefined
 
   constructor(options: PkiOptions) {
     this.#options = options
@@ -92,6 +97,7 @@ export class ClusterPki {
     const now = new Date(hostsClockMs(observed, Date.now(), cluster.tls.leafDays))
     const requests = requestsOf(cluster, store, observed)
     const about = { before: this.#before ?? new Set<string>(), store, now }
+    this.#renewsOld ??= this.#options.renewsOld === true && !needsRepair(cluster, observed)
     if (renewal?.lastThird === true)
       return requests.flatMap((request) => {
         const leaf = store.leaf(request.name, request.kind)
@@ -103,7 +109,7 @@ export class ClusterPki {
             : []
         if (store.signing.isByHand && isSignedElsewhere(store, request))
           return store.hasAnswer(request) ? [request] : []
-        if (!asksFor(renewal, leaf, about)) return []
+        if (!asksFor(renewal, { ...leaf, days: request.days }, about)) return []
         const before = asRequested(leaf)
         const ca = store.ca(store.generation, request.kind)
         const isEdited = leaf.adopted !== true && reissueReasons(before, { ...request, ca, mayName }).length > 0
@@ -130,8 +136,25 @@ export class ClusterPki {
         return store.canSign(request.kind, generation) || renewal !== undefined
       // A nightly job renews what it can, and does not wait for a person.
       if (isSigned && store.signing.isByHand && renewal?.withinDays !== undefined) return false
-      return renewal !== undefined && asksFor(renewal, leaf, about)
+      if (renewal !== undefined) return asksFor(renewal, { ...leaf, days: request.days }, about)
+      const isFromBefore = this.#before?.has(leaf.serial) !== false
+      return (
+        isFromBefore &&
+        ca.notAfter > now &&
+        this.#mayRenew(store, request) &&
+        isOld({ ...leaf, days: request.days }, store, now)
+      )
     })
+  }
+
+  /** Whether `up` renews this certificate if it is old. It never waits for a person to sign one that still works. */
+  #mayRenew(store: PkiStore, request: NamedRequest): boolean {
+    const { name, kind } = request
+    const { on } = this.#options
+    if (this.#renewsOld !== true || (on !== undefined && (kind === 'client' || !on.has(name)))) return false
+    if (!isSignedElsewhere(store, request)) return true
+    const { signer, isByHand } = store.signing
+    return !isByHand && signer?.unusable === undefined && isSignerOf(signer, store.ca(store.generation, kind))
   }
 
   /** Certificates of a signer that work, but differ from the inventory, and that this run does not replace. */
@@ -208,10 +231,19 @@ export class ClusterPki {
 
   /** A renewal of all members also renews the revocation list, as it expires at the same time. Only once in a run. */
   listIsDue(store: PkiStore): boolean {
-    const { renewal } = this.#options
-    if (listedRevocations(this.#cluster, store).length > 0) return true
-    if (renewal === undefined || this.#listBefore !== store.crlNextUpdate.getTime()) return false
-    return isListExpiring(renewal, store, this.#cluster)
+    return listedRevocations(this.#cluster, store).length > 0 || this.#renewsList(store)
+  }
+
+  #renewsList(store: PkiStore): boolean {
+    const { renewal, on } = this.#options
+    if (this.#listBefore !== store.crlNextUpdate.getTime()) return false
+    if (renewal !== undefined) return isListExpiring(renewal, store, this.#cluster)
+    return (
+      this.#renewsOld === true &&
+      on === undefined &&
+      this.#cluster.tls.mode !== 'off' &&
+      isListOld(store, this.#cluster)
+    )
   }
 
   /** A new cluster with roles admits only members at its peer port. A restore keeps the choice stored in `pki/`. */
@@ -228,7 +260,8 @@ export class ClusterPki {
         ? leafRequests(this.#cluster, new Map(reachedHosts(observed)))
         : await this.#issuable(store, observed)
     const revokes = listedRevocations(this.#cluster, store).length === 0 ? [] : [revoking]
-    return [...(store === undefined ? [makingCa] : []), ...(due.length === 0 ? [] : [issuing(due)]), ...revokes]
+    const list = store !== undefined && revokes.length === 0 && this.#renewsList(store) ? [renewingList] : revokes
+    return [...(store === undefined ? [makingCa] : []), ...(due.length === 0 ? [] : [issuing(due)]), ...list]
   }
 
   /** Writes the CA, the certificates and the ID of a formed cluster to `pki/`, before any host changes. */
@@ -250,15 +283,37 @@ export class ClusterPki {
     this.#isRepair ??= formation.kind === 'formed' && !areAllHealthy(cluster, observed)
     if (due.length > 0 && !(await this.#postponesClients(store, due))) {
       const times = issueTimes(observed, Date.now(), shortest(due))
+      const copies = this.#keepCopies(store, due, new Date(hostsClockMs(observed, Date.now(), leafDays)))
       await this.#task(issuing(due), () => store.issue(due.map((request) => ({ ...request, ...times }))))
+      for (const copy of copies) warnOfCopy(this.#options.emit, copy)
     }
     const listed = listedRevocations(this.#cluster, store)
     if (listed.length > 0) await this.#task(revoking, () => store.revoke(listed, crlTimes(this.#cluster, new Date())))
     if (opened !== undefined && this.listIsDue(store))
-      await this.#task('renew the revocation list', () => store.renewCrl(crlTimes(this.#cluster, new Date())))
+      await this.#task(renewingList, () => store.renewCrl(crlTimes(this.#cluster, new Date())))
     const unremembered = this.unremembered(store, observed, formation)
     if (unremembered !== undefined) await store.records.rememberFormed({ ...unremembered, formedAt: new Date() })
     return store
+  }
+
+  /**
+   * Records the certificates that clients without `deliver` still have after a renewal, so that `status` reports their
+   * expiry. This comes before the renewal, because a run that is killed after it could not tell them any more.
+   */
+  #keepCopies(store: PkiStore, due: readonly NamedRequest[], now: Date): StoredLeaf[] {
+    const { deliveries = [] } = this.#cluster
+    return due.flatMap(({ name, kind, days }) => {
+      const isByHand = kind === 'client' && name !== adminName && !deliveries.some(({ client }) => client === name)
+      const leaf = isByHand ? store.leaf(name, kind) : undefined
+      if (leaf === undefined) return []
+      const isRenewal =
+        this.#options.renewal !== undefined ||
+        isInLastThird(leaf.certificate, now) ||
+        isTooShort({ ...leaf, days }, store)
+      if (!isRenewal) return []
+      refuseUnwritable(store.folder, 'certificates')
+      return [keepHandedOut(store, leaf)]
+    })
   }
 
   /** Members that are down must not wait for a passphrase or a CA key that only the certificates of clients need. */
@@ -296,6 +351,23 @@ export class ClusterPki {
   }
 }
 
+/** A repair must not wait for a passphrase, a signer or a right clock that only a renewal needs. */
+function needsRepair(cluster: Cluster, observed: ObservedState): boolean {
+  return reachedHosts(observed).some(([, on]) => on.formed !== undefined) && !areAllHealthy(cluster, observed)
+}
+
+function warnOfCopy(emit: Emit, { name, certificate }: StoredLeaf): void {
+  const until = certificate.notAfter.toISOString().slice(0, 10)
+  emit({
+    type: 'warning',
+    message: `the certificate of ${name} is renewed only in pki/: the client has one that expires on ${until}`,
+    next: [
+      `write the new one, and copy it to the client: ${suggest`certs export ${name} --format pem`}`,
+      `or let this command deliver it: set tls.clients.${name}.deliver`,
+    ],
+  })
+}
+
 /** The certificates that the inventory describes, with the names that their CAs allow. */
 function requestsOf(cluster: Cluster, store: PkiStore, observed: ObservedState): NamedRequest[] {
   return leafRequests(cluster, new Map(reachedHosts(observed)))
@@ -313,6 +385,7 @@ function asBefore(request: NamedRequest, { name, dnsNames, ipAddresses, key }: C
 
 const makingCa = 'make the CA'
 const signing = 'get the certificates of the signer'
+const renewingList = 'renew the revocation list'
 const revoking = 'revoke the certificates in tls.revoked'
 
 function issuing({ length }: readonly NamedRequest[]): string {

@@ -1,7 +1,6 @@
 import type { Cluster } from '#inventory/model.ts'
-import type { Certificate } from '#pki/certificate.ts'
 import type { LeafKind } from '#pki/leaf.ts'
-import { daysLeft, isInLastThird, isRequestDue } from '#pki/reissue.ts'
+import { daysLeft, isInLastThird, isRequestDue, isShorterThan } from '#pki/reissue.ts'
 import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import { isSignedElsewhere } from './signed-certificates.ts'
 
@@ -13,10 +12,15 @@ export interface Renewal {
   /** Only certificates that expire within this number of days. */
   withinDays?: number
   /**
-   * Renews only certificates in the last third of their life. The run applies nothing else from the inventory, not even
+   * Renews only certificates that are old: see `isOld`. The run applies nothing else from the inventory, not even
    * changed names in these certificates.
    */
   lastThird?: true
+}
+
+/** A certificate, and the number of days that its successor would get. */
+export interface RenewableLeaf extends Pick<StoredLeaf, 'kind' | 'certificate' | 'adopted'> {
+  days: number
 }
 
 /**
@@ -25,7 +29,7 @@ export interface Renewal {
  */
 export function asksFor(
   renewal: Renewal,
-  leaf: StoredLeaf,
+  leaf: StoredLeaf & RenewableLeaf,
   { before, store, now }: { before: ReadonlySet<string>; store: PkiStore; now: Date },
 ): boolean {
   const { kinds, nodes } = renewal
@@ -37,24 +41,47 @@ export function asksFor(
 /** Whether a certificate is old enough for this renewal. */
 export function isExpiring(
   { withinDays = Infinity, lastThird }: Renewal,
-  { kind, certificate }: { kind: LeafKind; certificate: Certificate },
+  leaf: RenewableLeaf,
   store: PkiStore,
   now: Date,
 ): boolean {
-  if (lastThird !== true) return daysLeft(certificate, now) < withinDays
-  // Do not renew a certificate that expires with its CA, because the new one would expire at the same time.
-  const gains = store.canSign(kind) && certificate.notAfter < store.ca(store.generation, kind).notAfter
-  const isByHand = store.signing.isByHand && isSignedElsewhere(store, { kind })
-  return gains && (isByHand ? isRequestDue : isInLastThird)(certificate, now)
+  return lastThird === true ? isOld(leaf, store, now) : daysLeft(leaf.certificate, now) < withinDays
 }
 
-/** The same for the revocation list, which only a renewal of all members renews. */
+/**
+ * Whether `up` and `maintain` renew a certificate: it is in the last third of its life, or a new one would get a longer
+ * life. An adopted certificate stays until its last third, because `adopt` promises to leave nothing for `up` to change.
+ */
+export function isOld(leaf: RenewableLeaf, store: PkiStore, now: Date): boolean {
+  if (leaf.adopted !== true && isTooShort(leaf, store)) return true
+  const isByHand = store.signing.isByHand && isSignedElsewhere(store, leaf)
+  return canExtend(leaf, store) && (isByHand ? isRequestDue : isInLastThird)(leaf.certificate, now)
+}
+
+/** Whether a new certificate would get a longer life. That is unknown for a signer, which may give less than it is asked. */
+export function isTooShort(leaf: RenewableLeaf, store: PkiStore): boolean {
+  return isShorterThan(leaf.certificate, leaf.days) && !isSignedElsewhere(store, leaf) && canExtend(leaf, store)
+}
+
+/** A certificate that expires with its CA is not renewed, because the new one would expire at the same time. */
+function canExtend({ kind, certificate }: RenewableLeaf, store: PkiStore): boolean {
+  return store.canSign(kind) && certificate.notAfter < store.ca(store.generation, kind).notAfter
+}
+
+/** Whether the revocation list is old enough for this renewal. Only a renewal of all members renews it. */
 export function isListExpiring(
   { nodes, withinDays = Infinity, lastThird }: Renewal,
   store: PkiStore,
-  { tls }: Cluster,
+  cluster: Cluster,
 ): boolean {
   if (nodes !== undefined) return false
-  const days = (store.crlNextUpdate.getTime() - Date.now()) / 86_400_000
-  return lastThird === true ? store.canIssue && days <= tls.leafDays / 3 : days < withinDays
+  return lastThird === true ? isListOld(store, cluster) : listDaysLeft(store) < withinDays
+}
+
+export function isListOld(store: PkiStore, { tls }: Cluster): boolean {
+  return store.canIssue && listDaysLeft(store) <= tls.leafDays / 3
+}
+
+function listDaysLeft(store: PkiStore): number {
+  return (store.crlNextUpdate.getTime() - Date.now()) / 86_400_000
 }

@@ -13,6 +13,7 @@ import type {
 } from './define.ts'
 import { timeoutMs } from './duration.ts'
 import { parseJump } from './jump-text.ts'
+import { signerLeafDays } from './lifetimes.ts'
 import type {
   Auth,
   AuthUser,
@@ -129,6 +130,7 @@ function sourceOf(source: BinariesSource, at: Surroundings): BinarySource {
 function tlsOf(tls: NonNullable<Inventory['tls']>): Tls {
   return {
     ...plainOf('tls', tls),
+    ...(tls.signer !== undefined && { leafDays: tls.leafDays ?? signerLeafDays }),
     ...(tls.clientCertAuth === false && { clientCertAuth: false }),
     ...(tls.ipAddresses === false && { ipAddresses: false }),
     ...(tls.revoked !== undefined && { revoked: tls.revoked }),

@@ -303,9 +303,9 @@ export interface TlsOptions {
   sans?: string[]
   /** `each`: one certificate for each member (default); `shared`: one certificate that names all members. */
   certificates?: 'each' | 'shared'
-  /** Days that a member or client certificate is valid. Default: 365. */
+  /** Days that a member or client certificate is valid. Default: 3650, with a signer 365. */
   leafDays?: number
-  /** Years that a CA is valid. Default: 10. */
+  /** Years that a CA is valid. Default: 20. */
   caYears?: number
   /** Client certificates to issue, by file name. */
   clients?: Record<string, ClientCertificateOptions>

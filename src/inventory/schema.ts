@@ -4,6 +4,7 @@ import type { Settings } from '#etcd/settings/settings.ts'
 import { authNameProblem, keyProblem } from './auth-names.ts'
 import { intervalProblem, timeoutProblem } from './duration.ts'
 import { jumpProblem } from './jump-text.ts'
+import { defaultCaYears, longLeafDays } from './lifetimes.ts'
 import { accountProblem, dropInProblem, loginProblem, nameProblem, subjectProblem, unitNameProblem } from './names.ts'
 import { addressProblem, listenProblem, quoted, sanProblem, sshHostProblem } from './network/address.ts'
 import type { Partly } from './partly.ts'
@@ -346,7 +347,7 @@ export const schema = z.strictObject({
 export const defaults = {
   inventory: {},
   node: {},
-  tls: { mode: 'mutual', key: 'ecdsa-p256', certificates: 'each', leafDays: 365, caYears: 10 },
+  tls: { mode: 'mutual', key: 'ecdsa-p256', certificates: 'each', leafDays: longLeafDays, caYears: defaultCaYears },
   service: { name: 'etcd', user: 'etcd', group: 'etcd', adminGroup: 'etcd-admin', dropIn: [] },
   backup: { keep: { last: 8, daily: 14, weekly: 8 } },
   auth: {},

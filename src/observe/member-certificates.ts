@@ -16,7 +16,7 @@ export interface CertificateStatus {
   notAfter: string | null
   /** Full days until it expires. Negative if it has expired. */
   daysLeft: number | null
-  /** True if it expires within 30 days; with `maintain` or a signer, also within a quarter of its lifetime. */
+  /** True if it expires within 30 days, a long one within a year; with `maintain` or a signer, also within a quarter of its lifetime. */
   due: boolean
 }
 
@@ -50,9 +50,10 @@ export function installedFor(reading: CertificateSources, host: string, use: Use
 export function validity(
   certificate: Certificate,
   reading: CertificateSources,
+  isDueAt = isDue,
 ): { notAfter: string; daysLeft: number; due: boolean } {
   const { now } = reading
-  const due = isDue(certificate, now, followsLifetime(reading))
+  const due = isDueAt(certificate, now, followsLifetime(reading))
   return { notAfter: certificate.notAfter.toISOString(), daysLeft: daysLeft(certificate, now), due }
 }
 

@@ -32,15 +32,35 @@ export function daysLeft(certificate: Certificate, now: Date): number {
   return Math.floor((certificate.notAfter.getTime() - now.getTime()) / 86_400_000)
 }
 
-/** A warning appears this many days before a certificate expires, which leaves time to renew it. */
-const dueDays = 30
+export const yearDays = 365
+
+/** A year is at most the last quarter of a long life, so a warning of one year comes after the renewal of `maintain`. */
+export function isLong(certificate: Certificate): boolean {
+  return lifetimeMs(certificate) >= 4 * yearDays * 86_400_000
+}
 
 /**
- * With `byLifetime`, a short-lived certificate is due only in the last quarter of its life, by which time `maintain`
- * should have renewed it.
+ * Whether to warn of the expiry: 30 days before it, or a year for a long certificate, as nobody may look at its cluster
+ * for months. With `byLifetime`, a short-lived certificate is due only in the last quarter of its life, by which time
+ * `maintain` should have renewed it.
  */
 export function isDue(certificate: Certificate, now: Date, byLifetime = false): boolean {
-  return daysLeft(certificate, now) < dueDays && (!byLifetime || msLeft(certificate, now) < lifetimeMs(certificate) / 4)
+  const isNear = daysLeft(certificate, now) < (isLong(certificate) ? yearDays : 30)
+  return isNear && (!byLifetime || msLeft(certificate, now) < lifetimeMs(certificate) / 4)
+}
+
+/**
+ * The same for a certificate that no schedule can replace: a CA, or that of a client without `deliver`. A person needs
+ * more time, so it is due from the last third of its life, but at most for a year.
+ */
+export function isDueByHand(certificate: Certificate, now: Date, byLifetime = false): boolean {
+  const isNear = daysLeft(certificate, now) < yearDays && isInLastThird(certificate, now)
+  return isNear || isDue(certificate, now, byLifetime)
+}
+
+/** Whether it was issued for less than `days`. The hour allows for other tools, which round the dates differently. */
+export function isShorterThan(certificate: Certificate, days: number): boolean {
+  return lifetimeMs(certificate) + 3_600_000 < days * 86_400_000
 }
 
 /**
@@ -51,7 +71,7 @@ export function isRequestDue(certificate: Certificate, now: Date): boolean {
   return daysLeft(certificate, now) < 60 && isInLastThird(certificate, now)
 }
 
-/** `maintain` renews a certificate from then on. */
+/** `up` and `maintain` renew a certificate from then on. */
 export function isInLastThird(certificate: Certificate, now: Date): boolean {
   return msLeft(certificate, now) <= lifetimeMs(certificate) / 3
 }

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 
 import { syncPath, writeFiles } from '#base/durable-files.ts'
 import { isSameMember } from '#desired/recorded-members.ts'
+import { defaultCaYears, longLeafDays } from '#inventory/lifetimes.ts'
 import type { Cluster, Machine, Node } from '#inventory/model.ts'
 import { isSamePlace } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
@@ -16,7 +17,8 @@ const fileName = 'applied.json'
 
 /** `applied.json` is in `pki/`, so that it reaches other controllers together with the certificates issued for it. */
 interface AppliedFile {
-  v: 1
+  /** Version 1 has `leafDays: 365` and `caYears: 10` also if the inventory did not set them. */
+  v: 1 | 2
   clusterId: string
   cluster: Described
   binaries: Cluster['binaries']
@@ -27,9 +29,9 @@ export async function recordApplied(store: PkiStore, whole: Cluster): Promise<vo
   const cluster = amongMembers(whole, store)
   if (store.records.formed === undefined || !hasAllMembers(cluster, store)) return
   const before = await readApplied(store)
-  if (before !== undefined && describeSame(before.cluster, cluster)) return
+  if (before?.v === 2 && describeSame(before.cluster, cluster)) return
   const { clusterId } = store.records.formed
-  const file: AppliedFile = { v: 1, clusterId, cluster: described(cluster), binaries: cluster.binaries }
+  const file: AppliedFile = { v: 2, clusterId, cluster: described(cluster), binaries: cluster.binaries }
   await removeUnfinished(store)
   // After a power cut, the next run would otherwise apply an older inventory.
   for (const path of [whole.file, dirname(whole.file)]) syncPath(path)
@@ -46,7 +48,7 @@ export async function appliedCluster(
 ): Promise<{ cluster: Cluster; isRecorded: boolean }> {
   const file = store && (await readApplied(store))
   if (file === undefined) return { cluster: amongMembers(local, store), isRecorded: false }
-  const applied = withLocalAccess(file.cluster, local)
+  const applied = withLocalAccess(file.v === 1 ? withPresentDefaults(file.cluster, local) : file.cluster, local)
   const rest = Object.entries(local).filter(([key]) => !keys.some((each) => each === key))
   const chosen = keys.map((key) => [key, isSame(local[key], applied[key]) ? local[key] : applied[key]])
   const cluster = Object.fromEntries([...rest, ...chosen.filter(([, value]) => value !== undefined)]) as Cluster
@@ -83,10 +85,21 @@ async function readApplied(store: PkiStore): Promise<AppliedFile | undefined> {
     const file = JSON.parse(await readFile(pathOf(store), 'utf8')) as AppliedFile
     const { nodes } = file.cluster
     const fits = hasAllMembers(file.cluster, store) && nodes.length === (store.records.formed?.members ?? nodes).length
-    return file.v === 1 && file.clusterId === store.records.formed?.clusterId && fits ? file : undefined
+    return [1, 2].includes(file.v) && file.clusterId === store.records.formed?.clusterId && fits ? file : undefined
   } catch {
     return undefined
   }
+}
+
+/** A lifetime in a record of version 1 was a default if the local inventory has today's default in its place. */
+function withPresentDefaults(applied: Described, { tls: local }: Cluster): Described {
+  const { leafDays, caYears } = applied.tls
+  const tls = {
+    ...applied.tls,
+    ...(leafDays === 365 && local.leafDays === longLeafDays && { leafDays: longLeafDays }),
+    ...(caYears === 10 && local.caYears === defaultCaYears && { caYears: defaultCaYears }),
+  }
+  return { ...applied, tls }
 }
 
 function amongMembers(cluster: Cluster, store: PkiStore | undefined): Cluster {

@@ -10,12 +10,14 @@ import {
 } from '#observe/member-certificates.ts'
 import { reached, reachedHosts } from '#observe/state.ts'
 import type { Certificate } from '#pki/certificate.ts'
+import { isDue, isDueByHand } from '#pki/reissue.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { StatusFacts, StatusSection, StatusWarning } from '#session/status-section.ts'
 import type { Colors } from '#ui/colors.ts'
 import { markedLine } from '#ui/marked-line.ts'
 import { expiryText } from '#ui/units.ts'
 import { unrecordedWarnings } from './rotate/unrecorded.ts'
+import { tooShortWarnings } from './too-short.ts'
 
 export interface CertificateDue {
   host: string
@@ -39,6 +41,7 @@ export const certificatesSection: StatusSection<Json, PkiStore | undefined> = {
       ...rejectedWarnings(facts),
       ...unrecordedWarnings(facts, pki),
       ...keylessWarnings(facts, pki),
+      ...tooShortWarnings(facts, pki),
     ],
   }),
   needsAttention: ({ certificatesDue }) => certificatesDue.length > 0,
@@ -54,7 +57,10 @@ function dueCertificates(facts: StatusFacts): CertificateDue[] {
   const at = layoutOf(cluster)
   const due = cluster.nodes.flatMap(({ name: host }) => {
     const ofHost = (use: 'admin' | 'CA', path: string) =>
-      lastOf(certificatesOnDisk(facts, host, path)).map((certificate) => ({ use, ...validity(certificate, facts) }))
+      lastOf(certificatesOnDisk(facts, host, path)).map((certificate) => ({
+        use,
+        ...validity(certificate, facts, use === 'CA' ? isDueByHand : isDue),
+      }))
     const all = [
       ...memberCertificates(facts, host),
       ...ofHost('admin', at.adminCert),
@@ -62,8 +68,8 @@ function dueCertificates(facts: StatusFacts): CertificateDue[] {
       ...ofHost('CA', at.clientCa),
       ...(cluster.pki.signer === undefined ? [] : ofHost('CA', at.adminCa)),
     ]
-    return all.flatMap(({ use, notAfter, daysLeft: days, due: isDue }) =>
-      isDue && notAfter !== null && days !== null ? [{ host, use, notAfter, daysLeft: days }] : [],
+    return all.flatMap(({ use, notAfter, daysLeft: days, due: isNear }) =>
+      isNear && notAfter !== null && days !== null ? [{ host, use, notAfter, daysLeft: days }] : [],
     )
   })
   return due.filter((one, index) => due.findIndex((other) => isSame(one, other)) === index)
@@ -109,7 +115,8 @@ function dueLines({ certificatesDue }: Json, colors: Colors): string[] {
     const when = expiryText(daysLeft, notAfter)
     const whose = use === 'CA' || use === 'admin' ? null : host
     const subject = use === 'CA' ? 'the CA' : `${whose === null ? 'the ' : 'its '}${use} certificate`
-    const next = use === 'CA' ? suggest`rotate-certs --ca` : suggest`rotate-certs`
+    const endsWithCa = certificatesDue.some((each) => each.use === 'CA' && each.notAfter === notAfter)
+    const next = endsWithCa ? suggest`rotate-certs --ca` : suggest`rotate-certs`
     return `${markedLine('!', whose, subject, colors)} ${daysLeft < 0 ? colors.red(when) : when}: ${next}`
   })
 }

@@ -12,7 +12,7 @@ import { answerPlan, planWaves } from './plan-waves.ts'
 
 export function plan(options: ChangeOptions & { detailedExitcode?: true }): Promise<ExitCode> {
   return withSession({ command: 'plan' }, options, async (session) => {
-    const provider = await openProvider(session, { narrowable: 'up' })
+    const provider = await openProvider(session, { narrowable: 'up', renewsOld: true })
     const { default: playbook, followUps } = await import('../../../playbooks/up.ts')
     const { observed, waves } = await planWaves(session, provider, playbook.stages)
     const after = waves.flat().reduce((state, change) => change.predict(state), observed)

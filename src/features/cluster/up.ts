@@ -12,14 +12,15 @@ export function up(options: ChangeOptions): Promise<ExitCode> {
     const { default: playbook, followUps } = await import('../../../playbooks/up.ts')
     const gone = await forgetStopped(session)
     for (const followUp of followUps) await followUp.check?.(session)
-    const { observed } = await runStages(session, playbook.stages, options, { narrowable: 'up' }).catch(
-      async (error: unknown) => {
-        // The rejected client may need the very certificate that this run would deliver.
-        if (error instanceof PausedForClients)
-          for (const followUp of followUps) await followUp.afterFailure?.(session, options)
-        throw error
-      },
-    )
+    const { observed } = await runStages(session, playbook.stages, options, {
+      narrowable: 'up',
+      renewsOld: true,
+    }).catch(async (error: unknown) => {
+      // The rejected client may need the very certificate that this run would deliver.
+      if (error instanceof PausedForClients)
+        for (const followUp of followUps) await followUp.afterFailure?.(session, options)
+      throw error
+    })
     await applyFollowUps(session, followUps, options, observed)
     reportGone(session, gone)
     await noteOfRenewal(session)

@@ -15,7 +15,7 @@ export interface DeliveryStatus {
   /** The expiry of the certificate on the machine. */
   notAfter: string | null
   daysLeft: number | null
-  /** True if it expires within 30 days; with `maintain` or a signer, also within a quarter of its lifetime. */
+  /** True if it expires within 30 days, a long one within a year; with `maintain` or a signer, also within a quarter of its lifetime. */
   due: boolean
   /** How the files differ from those in `pki/`, or that `reloadWith` has not succeeded. */
   differs: string | null
@@ -63,7 +63,7 @@ function deliveryLines({ deliveries = [], operation }: Json & { operation: objec
     const subject = `the client certificate of ${client}`
     if (notSeen !== null) return [markedLine('!', host, `${subject} cannot be checked: ${notSeen}`, colors)]
     const when = expiryText(daysLeft ?? 0, notAfter ?? '')
-    const expiry = `${subject} ${when}: ${suggest`rotate-certs --if-expiring 30d`}`
+    const expiry = `${subject} ${when}: ${suggest`rotate-certs --if-expiring ${Math.max(30, (daysLeft ?? 0) + 1)}d`}`
     const deliver = operation === null ? [`    to deliver it: ${suggest`up`}`] : []
     return [
       ...(due ? [markedLine('!', host, expiry, colors)] : []),

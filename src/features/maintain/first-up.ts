@@ -1,7 +1,8 @@
 import { suggest } from '#base/suggest.ts'
 import type { Session } from '#session/session.ts'
+import { whyScheduleIsNeeded } from './needs-schedule.ts'
 
-/** If this run has formed the cluster, prints when its certificates expire, and the command that prevents it. */
+/** If this run has formed the cluster, prints when its certificates expire, and the schedule that short ones need. */
 export async function noteOfRenewal({ cluster, state, emit, changed }: Session): Promise<void> {
   const store = cluster.tls.mode === 'off' || changed.size === 0 ? undefined : await state.openPki()
   if (store?.records.formed === undefined || Date.parse(store.records.formed.formedAt) < performance.timeOrigin) return
@@ -11,6 +12,7 @@ export async function noteOfRenewal({ cluster, state, emit, changed }: Session):
   const [first] = ends.toSorted()
   if (first === undefined) return
   emit({ type: 'note', message: `the certificates expire on ${first.slice(0, 10)}` })
+  if (whyScheduleIsNeeded(cluster) === undefined) return
   emit({
     type: 'note',
     message: `to renew them automatically, run: ${suggest`maintain --install`}`,

@@ -1,11 +1,12 @@
 import { suggest } from '#base/suggest.ts'
 import { followsLifetime } from '#observe/follows-lifetime.ts'
-import { unixSeconds, type StatusSection, type StatusWarning } from '#session/status-section.ts'
+import { unixSeconds, type StatusFacts, type StatusSection, type StatusWarning } from '#session/status-section.ts'
 import { cleanLine } from '#ui/text.ts'
 import { ageText } from '#ui/units.ts'
 import { dayS, intervalFor, intervalText, isTooSlow, overdueAfterS } from './interval.ts'
 import { newestRecord, type LastRun, type Schedule } from './last-run.ts'
 import { clientLifetimes, memberLifetimes, shortestRenewed, type Lifetime } from './lifetimes.ts'
+import { whyScheduleIsNeeded } from './needs-schedule.ts'
 
 export interface MaintenanceStatus {
   /** Null if no host has recorded a run of `maintain`. */
@@ -25,7 +26,7 @@ export const maintenanceSection: StatusSection<Json, Lifetime[]> = {
   read: ({ cluster }, pki, observed) =>
     Promise.resolve(followsLifetime({ cluster, observed }) ? clientLifetimes(cluster, pki) : []),
   evaluate(facts, ofClients = []) {
-    if (!followsLifetime(facts)) return { json: {} }
+    if (!followsLifetime(facts)) return { json: {}, warnings: missingSchedule(facts) }
     const { lastRun, schedule } = newestRecord(facts.cluster, facts.observed) ?? {}
     const lifetimes = [...memberLifetimes(facts), ...ofClients]
     const shortestS = shortestRenewed(facts.cluster, lifetimes)
@@ -42,7 +43,10 @@ export const maintenanceSection: StatusSection<Json, Lifetime[]> = {
       lifetimes,
       advisedSeconds: intervalFor(shortestS),
     }
-    return { json: { maintenance }, warnings: warningsOf(maintenance, shortestS) }
+    return {
+      json: { maintenance },
+      warnings: [...(schedule ? [] : missingSchedule(facts)), ...warningsOf(maintenance, shortestS)],
+    }
   },
   needsAttention: () => false,
   lines: () => [],
@@ -89,6 +93,21 @@ const results: Record<LastRun['result'], string> = {
   attention: 'something needed a person',
   locked: 'gave way to another run',
   failed: 'failed',
+}
+
+/** `maintain` does not report this, because it records its own run only after it has read the status. */
+function missingSchedule({ cluster, clusterId }: StatusFacts): StatusWarning[] {
+  const key = whyScheduleIsNeeded(cluster)
+  if (key === undefined || clusterId === undefined || cluster.isMaintained === true) return []
+  return [
+    {
+      code: 'maintain-not-scheduled',
+      severity: 'attention',
+      host: undefined,
+      message: `certificates are short-lived because of ${key}, but no schedule renews them`,
+      next: [`on a controller that is always on, run: ${suggest`maintain --install`}`],
+    },
+  ]
 }
 
 function warningsOf(

@@ -60,7 +60,7 @@ const examples: Partial<Record<string, string>> = {
   province: "'Berlin'",
   locality: "'Berlin'",
   leafDays: '365',
-  caYears: '10',
+  caYears: '20',
   clients: "{ apiserver: { cn: 'kube-apiserver-etcd-client' } }",
   'clients.*': "{ cn: 'kube-apiserver-etcd-client' }",
   cn: "'kube-apiserver-etcd-client'",

@@ -50,6 +50,8 @@ export interface ClusterChange {
 export interface ChangeRun extends ClusterChange {
   /** The refusal for an unreachable host suggests this command with `--on`. */
   narrowable?: 'up' | 'restart'
+  /** Renews old certificates as `maintain` does. `status` leaves this out, as a renewal that is due is no drift. */
+  renewsOld?: true
   /** There is always something to change, so that the hosts are locked at once instead of being read first. */
   isCertain?: true
   /** Only warns about hosts that cannot be reached, and changes the others. */

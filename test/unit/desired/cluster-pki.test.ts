@@ -30,7 +30,7 @@ async function storeOf({ caDaysAgo, endsInDays }: { caDaysAgo: number; endsInDay
   return { store, pki, issue: () => store.issue(issued) }
 }
 
-test('a certificate is only due once it has expired', async () => {
+test('for other commands than up, a certificate is only due once it has expired', async () => {
   const valid = await storeOf({ caDaysAgo: 10, endsInDays: 1 })
   await valid.issue()
   expect(valid.pki.due(valid.store, observed)).toEqual([])

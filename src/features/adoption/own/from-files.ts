@@ -4,6 +4,7 @@ import type { Raw } from '#editing/answers.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
 import { backupOptionsOn } from '#features/backups/api.ts'
 import { defaultTokenTtl } from '#inventory/auth-names.ts'
+import { defaultCaYears, longLeafDays } from '#inventory/lifetimes.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { isAddress } from '#inventory/network/address.ts'
 import { isLoopback } from '#inventory/network/urls.ts'
@@ -109,7 +110,12 @@ function optionsOf(leaf: Certificate, ca: Certificate): Raw | undefined {
       caYears: ca.notAfter.getUTCFullYear() - ca.notBefore.getUTCFullYear(),
     }),
   }
-  return withoutDefaults(options, { key: 'ecdsa-p256', leafDays: 365, caYears: 10 })
+  // Version 1 made CAs of ten years and certificates of one year by default. Such a cluster gets today's defaults.
+  const byDefault =
+    options.caYears === 10 && [365, longLeafDays, undefined].includes(options.leafDays)
+      ? { leafDays: options.leafDays, caYears: 10 }
+      : { leafDays: longLeafDays, caYears: defaultCaYears }
+  return withoutDefaults(options, { key: 'ecdsa-p256', ...byDefault })
 }
 
 function namesIn({ dnsNames, ipAddresses }: { dnsNames: readonly string[]; ipAddresses: readonly string[] }): string[] {

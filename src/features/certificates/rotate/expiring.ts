@@ -12,7 +12,7 @@ import type { PkiStore } from '#pki/store.ts'
 /** The renewal of `maintain`. */
 export const inLastThird: Renewal = { kinds: new Set(['server', 'peer', 'client']), lastThird: true }
 
-/** Lists the renewal's certificates that expire soon, in `pki/` or on a host that has missed its last renewal. */
+/** Lists the renewal's certificates that are old enough, in `pki/` or on a host that has missed its last renewal. */
 export function dueForRenewal(
   cluster: Cluster,
   store: PkiStore,
@@ -29,13 +29,17 @@ export function dueForRenewal(
     .flatMap(([host, { files }]) =>
       [...kinds].flatMap((kind) => {
         const name = kind === 'client' ? adminName : memberLeafName(cluster, host)
-        return firstIn(files.get(paths[kind])?.text).map((certificate) => ({ name, kind, certificate }))
+        const about = { ...store.leaf(name, kind), name, kind, days: cluster.tls.leafDays }
+        return firstIn(files.get(paths[kind])?.text).map((certificate) => ({ ...about, certificate }))
       }),
     )
   const inPki = leafRequests(cluster, new Map(hosts))
     .filter((request) => kinds.has(request.kind) && nodes?.has(request.name) !== false)
     .filter((request) => !isClientRevoked(store, request))
-    .flatMap(({ name, kind }) => store.leaf(name, kind) ?? [])
+    .flatMap(({ name, kind, days }) => {
+      const leaf = store.leaf(name, kind)
+      return leaf === undefined ? [] : [{ ...leaf, days }]
+    })
   const now = new Date(hostsClockMs(observed, Date.now(), cluster.tls.leafDays))
   const due = [...inPki, ...onHosts].filter((leaf) => isExpiring(renewal, leaf, store, now))
   return [

@@ -6,7 +6,6 @@ import { deliver, refuseUndeliverable } from '#features/delivery/api.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
-import { keepHandedOut } from '#pki/certificate-at-client.ts'
 import { daysLeft } from '#pki/reissue.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { isUnfinished } from '#session/live-run.ts'
@@ -43,20 +42,11 @@ export async function renewWith(
   stages: readonly EtcdStage[],
   change: ChangeRun,
 ): Promise<void> {
-  const { cluster } = session
-  const before = await session.state.openPkiToSign()
-  const byHand = Object.keys(cluster.tls.clients).filter((name) => !isDelivered(session, name))
-  let observed: ObservedState
-  try {
-    ;({ observed } = await runStages(session, stages, options, {
-      ...change,
-      scope: ownChange,
-      withoutUnreachable: true,
-    }))
-  } finally {
-    // Also after a failure, as pki/ gets the new certificates before the hosts.
-    await warnOfCopies(session, before, byHand)
-  }
+  const { observed } = await runStages(session, stages, options, {
+    ...change,
+    scope: ownChange,
+    withoutUnreachable: true,
+  })
   const store = await session.state.openPkiToSign()
   const prove = async (): Promise<void> => {
     // A cron job that changed nothing has nothing to verify.
@@ -99,25 +89,6 @@ async function refuseDeliveriesEarly(session: Session, options: RotateOptions): 
   if (areAllHealthy(session.cluster, await observeHosts(session))) await refuseUndeliverable(session, options)
 }
 
-/** Clients without `deliver` still have their previous certificates, whose expiry `status` must still report. */
-async function warnOfCopies(session: Session, before: PkiStore | undefined, names: readonly string[]): Promise<void> {
-  const store = before && names.length > 0 ? await session.state.openPkiToSign() : undefined
-  if (before === undefined || store === undefined) return
-  for (const name of names) {
-    const previous = before.leaf(name, 'client')
-    if (previous === undefined || previous.serial === store.leaf(name, 'client')?.serial) continue
-    const until = keepHandedOut(store, previous).certificate.notAfter.toISOString().slice(0, 10)
-    session.emit({
-      type: 'warning',
-      message: `the certificate of ${name} is renewed only in pki/: the client has one that expires on ${until}`,
-      next: [
-        `write the new one, and copy it to the client: ${suggest`certs export ${name} --format pem`}`,
-        `or let this command deliver it: set tls.clients.${name}.deliver`,
-      ],
-    })
-  }
-}
-
 function warnOfCa({ emit }: Session, { ifExpiring = 30 }: RotateOptions, store: PkiStore): void {
   const ca = store.expiringCa()
   if (daysLeft(ca, new Date()) >= ifExpiring) return
@@ -143,10 +114,6 @@ export function renewalOf({ on, cluster }: Session, { only, ifExpiring, lastThir
 
 function renewsClients({ only }: RotateOptions): boolean {
   return only?.includes('client') !== false
-}
-
-function isDelivered({ cluster }: Session, name: string): boolean {
-  return cluster.deliveries?.some(({ client }) => client === name) === true
 }
 
 export function nightlyLine(options: RotateOptions): string {

@@ -3,7 +3,7 @@ import { usableClients } from '#desired/revoked-clients.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { followsLifetime } from '#observe/follows-lifetime.ts'
 import { certificateAtClient } from '#pki/certificate-at-client.ts'
-import { daysLeft, isDue } from '#pki/reissue.ts'
+import { daysLeft, isDueByHand, isLong } from '#pki/reissue.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { StatusSection } from '#session/status-section.ts'
 import type { Colors } from '#ui/colors.ts'
@@ -50,24 +50,22 @@ export function clientCertificates(
       const leaf = certificateAtClient(store, client)
       if (leaf === undefined) return []
       const { certificate } = leaf
-      const days = daysLeft(certificate, now)
-      if (days < -forgottenAfterDays && !Object.hasOwn(tls.clients, client)) return []
-      const isRenewed = (store.leaf(client, 'client') ?? leaf).serial !== leaf.serial
+      const newest = store.leaf(client, 'client') ?? leaf
+      const isRenewed = newest.serial !== leaf.serial
+      // A cluster with long certificates may be left alone for years, so a client must not keep a short one.
+      const lacksLong = isLong(newest.certificate) && !isLong(certificate)
       const next = isRenewed ? suggest`certs export ${client} --format pem` : suggest`certs issue ${client}`
       return [
         {
           client,
           notAfter: certificate.notAfter.toISOString(),
-          daysLeft: days,
-          due: isDue(certificate, now, byLifetime),
+          daysLeft: daysLeft(certificate, now),
+          due: lacksLong || isDueByHand(certificate, now, byLifetime),
           next,
         },
       ]
     })
 }
-
-/** A client that is not in the inventory, and has had no valid certificate for so long, is no longer in use. */
-const forgottenAfterDays = 7
 
 function clientLines({ clientCertificates: all = [] }: Json, colors: Colors): string[] {
   return all

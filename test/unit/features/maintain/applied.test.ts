@@ -1,5 +1,5 @@
 import { readdirSync, statSync } from 'node:fs'
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { expect, test } from 'vitest'
@@ -79,6 +79,21 @@ test('the next record removes the temporary file of a killed run', async () => {
   expect(readdirSync(store.folder)).toEqual(before)
 })
 
+test.each([
+  // The version of the record, its leafDays, those of the local inventory, and those that maintain uses.
+  [1, 365, undefined, 3650],
+  [1, 365, 365, 365],
+  [1, 365, 90, 365],
+  [1, 90, undefined, 90],
+  [2, 365, undefined, 365],
+])('a record of version %i with %i days, and %s in the inventory: %i days', async (v, recorded, leafDays, expected) => {
+  const store = await formed(clusterOf({ tls: { leafDays: recorded, caYears: v === 1 ? 10 : 20 } }))
+  const path = join(store.folder, 'applied.json')
+  await writeFile(path, JSON.stringify({ ...JSON.parse(await readFile(path, 'utf8')), v }))
+  const { cluster, isRecorded } = await appliedCluster(clusterOf({ tls: { ...(leafDays && { leafDays }) } }), store)
+  expect([isRecorded, cluster.tls.leafDays, cluster.tls.caYears]).toEqual([true, expected, 20])
+})
+
 test('a run on some of the members keeps the record', async () => {
   const store = await formed()
   await recordApplied(store, clusterOf({ nodes: { a: nodes.a }, version: '3.7.5' }))
@@ -105,15 +120,20 @@ test.each([
   [365 * 24, 123 * 24, false, false],
   [365 * 24, 31 * 24, true, false],
   [365 * 24, 29 * 24, true, true],
+  [3650 * 24, 1220 * 24, false, false],
+  [3650 * 24, 366 * 24, true, false],
+  [3650 * 24, 364 * 24, true, true],
 ])('a certificate of %s hours with %s left: renewed %s, warning %s', async (life, left, isRenewed, warns) => {
   const [store, now] = [await formed(), new Date()]
   const inHours = (hours: number): Date => new Date(now.getTime() + hours * 3_600_000)
   const certificate = { notBefore: inHours(left - life), notAfter: inHours(left) } as Certificate
-  expect(isExpiring(inLastThird, { kind: 'peer', certificate }, store, now)).toBe(isRenewed)
+  expect(isExpiring(inLastThird, { kind: 'peer', certificate, days: life / 24 }, store, now)).toBe(isRenewed)
   expect(isDue(certificate, now, true)).toBe(warns)
 })
 
 test('a certificate that ends with its CA is not renewed again and again', async () => {
   const store = await formed()
-  expect(isExpiring(inLastThird, { kind: 'peer', certificate: store.ca() }, store, store.ca().notAfter)).toBe(false)
+  expect(
+    isExpiring(inLastThird, { kind: 'peer', certificate: store.ca(), days: 36_500 }, store, store.ca().notAfter),
+  ).toBe(false)
 })

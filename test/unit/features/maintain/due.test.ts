@@ -11,19 +11,23 @@ import { temporaryFolder } from '../../pki/openssl.ts'
 import { leafRequest, sampleCa } from '../../pki/samples.ts'
 
 test.each([
-  [200, []],
-  [265, ['node2 (peer)']],
-])('a host that has missed a renewal, with a certificate that is %s days old', async (days, expected) => {
-  const of = cluster({ tls: { mode: 'mutual' } })
-  const nowMs = Date.now()
-  const store = await createPki(join(temporaryFolder(), 'pki'), of.name, of.tls, new Date(nowMs))
-  const request = leafRequest({ notBefore: new Date(nowMs - days * 86_400_000), days: 365 })
-  const text = (await makeLeaf(await sampleCa(), request)).certificate.pem
-  const file = { type: 'file', mode: 0o644, owner: 'root', group: 'root', size: 1, modifiedS: 0, text } as const
-  const clock = { hostMs: nowMs, earliestMs: nowMs, latestMs: nowMs }
-  const hosts = of.nodes.map(({ name }) => {
-    const files = new Map(name === 'node2' ? [[layoutOf(of).peerCert, file]] : [])
-    return [name, host(of, name, { clock, files })] as const
-  })
-  expect(dueForRenewal(of, store, reading(Object.fromEntries(hosts), { cluster: of }).observed)).toEqual(expected)
-})
+  [200, 365, []],
+  [265, 365, ['node2 (peer)']],
+  [1, 3650, ['node2 (peer)']],
+])(
+  'a host has missed a renewal: its certificate is %s of 365 days old, with leafDays %s',
+  async (days, leafDays, expected) => {
+    const of = cluster({ tls: { mode: 'mutual', leafDays } })
+    const nowMs = Date.now()
+    const store = await createPki(join(temporaryFolder(), 'pki'), of.name, of.tls, new Date(nowMs))
+    const request = leafRequest({ notBefore: new Date(nowMs - days * 86_400_000), days: 365 })
+    const text = (await makeLeaf(await sampleCa(), request)).certificate.pem
+    const file = { type: 'file', mode: 0o644, owner: 'root', group: 'root', size: 1, modifiedS: 0, text } as const
+    const clock = { hostMs: nowMs, earliestMs: nowMs, latestMs: nowMs }
+    const hosts = of.nodes.map(({ name }) => {
+      const files = new Map(name === 'node2' ? [[layoutOf(of).peerCert, file]] : [])
+      return [name, host(of, name, { clock, files })] as const
+    })
+    expect(dueForRenewal(of, store, reading(Object.fromEntries(hosts), { cluster: of }).observed)).toEqual(expected)
+  },
+)

@@ -62,7 +62,7 @@ test.each(Object.keys(situations).map((name, column) => ({ name, column })))(
       const isAsked = cell === 'update first' || (cell === 'yours' && name !== 'current')
       expect([cluster.version, cluster.tls.leafDays, await applying(), await applying('--yes')], command).toEqual([
         cell === 'yours' ? written.version : newer.version,
-        cell === 'yours' || cell === 'both' ? written.tls.leafDays : 365,
+        cell === 'yours' || cell === 'both' ? written.tls.leafDays : 3650,
         isAsked ? 'inventory-outdated' : 'runs',
         cell === 'update first' ? 'inventory-outdated' : 'runs',
       ])

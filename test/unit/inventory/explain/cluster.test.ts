@@ -36,7 +36,7 @@ test('a missing value has its default', () => {
   const expected: Record<string, Explained['value']> = {
     binaries: 'official',
     'tls.mode': 'mutual',
-    'tls.leafDays': 365,
+    'tls.leafDays': 3650,
     'tls.pki.dir': '/home/ana/prod/pki',
     'paths.bin': '/opt/etcd/bin',
     'paths.wal': '/var/lib/etcd/member/wal',

@@ -41,7 +41,7 @@ describe('certs issue', () => {
     expect(statSync(out).mode & 0o777).toBe(0o700)
     const certificate = read('backup')
     expect(certificate).toMatchObject({ name: { cn: 'backup' }, usages: ['clientAuth'], dnsNames: [], ipAddresses: [] })
-    expect(daysOf(certificate)).toBe(365)
+    expect(daysOf(certificate)).toBe(3650)
     expect(matchesKey(certificate, new Secret(readFileSync(join(out, 'backup.key'), 'utf8')))).toBe(true)
     const chain = ['ca.crt', 'backup.crt'].map((file) => join(out, file))
     expect(openssl('verify', '-purpose', 'sslclient', '-CAfile', ...chain)).toContain('OK')

@@ -26,7 +26,7 @@ test.each([
   [1, [false]],
   [20, [true]],
   [45, [true]],
-  [60, []],
+  [600, [true]],
 ])('after %i of 40 days, the clients without deliver are due: %j', async (days, due) => {
   const { store } = await issued()
   expect(clientCertificates(cluster, store, afterDays(days)).map((each) => each.due)).toEqual(due)
@@ -40,6 +40,18 @@ test('a renewal in pki/ counts only after the export', async () => {
   expect(clientCertificates(cluster, store, afterDays(20))).toMatchObject([{ due: true, next }])
   noteExported(store, 'apiserver')
   expect(clientCertificates(cluster, store, afterDays(20))).toMatchObject([{ due: false }])
+})
+
+test('a client that lacks the long certificate is due at once, and still after its own has expired', async () => {
+  const { store, issue } = await issued()
+  const [short] = await issue('apiserver', 365)
+  const dueAfter = (days: number) => clientCertificates(cluster, store, afterDays(days)).map(({ due }) => due)
+  expect([1, 240, 250].flatMap(dueAfter)).toEqual([false, false, true])
+  keepHandedOut(store, short ?? expect.fail())
+  await issue('apiserver', 3000)
+  expect([1, 400].flatMap(dueAfter)).toEqual([true, true])
+  noteExported(store, 'apiserver')
+  expect([1, 2600, 2640].flatMap(dueAfter)).toEqual([false, false, true])
 })
 
 test('such a certificate has a metric, and the exit code 4 if it is due', async () => {
