@@ -70,6 +70,8 @@ export const certificateOperations: readonly Operation[] = [
         async end() {
           const store = await storeOf(site)
           expect(store.trust().peer.map(({ name }) => name.cn)).toEqual([`Company ${signers} Issuing CA`])
+          // With a signer, `status` needs a schedule.
+          await site.run(['maintain', '--every', '1d'])
         },
       }
     },

@@ -19,6 +19,8 @@ export interface Journey {
   changesAccess?: boolean
   /** The snapshot before the conversion stays on a host. */
   usesBackup?: boolean
+  /** The tool's certificates expire within a year, so `status` asks for new ones. */
+  isShortLived?: boolean
   /** The exit code of `member list` before the conversion. */
   listCode?: number
   /** Defines further tests for the converted cluster. */
@@ -35,6 +37,7 @@ export function testJourney(journey: Journey, hosts: Hosts): void {
     isReverted = false,
     changesAccess = false,
     usesBackup = false,
+    isShortLived = false,
     listCode = 0,
     later,
   } = journey
@@ -76,8 +79,13 @@ export function testJourney(journey: Journey, hosts: Hosts): void {
       const ids = idsOf(members)
       members = await membersOf(site)
       expect(idsOf(members)).toEqual(ids)
-      await expectDone(site.run('status'))
       await expectDone(site.run('plan --detailed-exitcode'))
+      if (isShortLived) {
+        const status = await site.run('status')
+        expect([status.code, status.stdout]).toEqual([4, expect.stringContaining('certificates-too-short')])
+        await expectDone(site.run('rotate-certs'))
+      }
+      await expectDone(site.run('status'))
     })
 
     if (isReverted)

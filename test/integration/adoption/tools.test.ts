@@ -17,8 +17,8 @@ testAdoptions([
   { kind: 'kubespray-events', members: 1, flags: ['--port', '2383', '--cluster', 'events'] },
   // All members have the same name.
   { kind: 'rpm', members: 2, isReverted: true },
-  { kind: 'etcdadm', members: 2, later: afterEtcdadm },
-  ...cases<Adoption>([], [{ kind: 'kubeadm', members: 3, later: afterKubeadm }]),
+  { kind: 'etcdadm', members: 2, isShortLived: true, later: afterEtcdadm },
+  ...cases<Adoption>([], [{ kind: 'kubeadm', members: 3, isShortLived: true, later: afterKubeadm }]),
 ])
 
 function afterDebian(site: () => FoundSite, [host]: Hosts): void {

@@ -55,7 +55,7 @@ describe.runIf(existsSync(library))('a wrong clock of the controller', () => {
     for (const host of hosts) {
       const { notBefore, notAfter } = store.leaf(host, 'server')?.certificate ?? store.ca()
       expect(notBefore.getTime()).toBeLessThan(Date.now())
-      expect((notAfter.getTime() - Date.now()) / 86_400_000).toBeCloseTo(365, 0)
+      expect((notAfter.getTime() - Date.now()) / 86_400_000).toBeCloseTo(3650, 0)
     }
     await expectHealthy('node1')
   })

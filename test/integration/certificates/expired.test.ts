@@ -7,7 +7,7 @@ import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { expectReported, eventsOf, expectDone, summaryOf, problemText } from '../support/run-events.ts'
 import { servedSerials, startTimes } from '../support/served-certificates.ts'
-import { issueShortLived } from '../support/short-lived.ts'
+import { installShortLived } from '../support/short-lived.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
 
@@ -60,8 +60,7 @@ test.each(['the quorum is lost', 'open connections still work'] as const)(
 )
 
 test('rotate-certs restores a cluster that lost its quorum because all certificates expired', async () => {
-  const expiry = await issueShortLived(await storeOf(site), 25)
-  await expectDone(site.run('up'))
+  const expiry = await installShortLived(site, 25)
   await expiredAndRestarted(expiry)
   const started = await startTimes(hosts)
   await expectDone(site.run('rotate-certs'))

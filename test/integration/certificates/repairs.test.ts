@@ -46,7 +46,7 @@ test('certs list shows each certificate of pki/, of the disks and of the handsha
 
 test('--max-days exits with 4 and names the certificates that expire so soon, otherwise with 0', async () => {
   expect((await listed('--max-days', '30')).run.code).toBe(0)
-  const { run, certificates } = await listed('--max-days', '400')
+  const { run, certificates } = await listed('--max-days', '4000')
   expect(run.code).toBe(4)
   const due = certificates.filter((each) => each.due).map(({ name, use }) => `${name} ${use}`)
   expect(due).toContain('node1 server')
@@ -112,7 +112,7 @@ test('a host whose clock is earlier than its certificate is reported, and nothin
 test('--if-expiring replaces only certificates that expire soon', async () => {
   site.edit({ tls: { leafDays: 10 } })
   expect((await site.run(['rotate-certs', '--only', 'server', '--on', 'node1,node3'])).code).toBe(0)
-  site.edit({ tls: { leafDays: 365 } })
+  site.edit({ tls: {} })
   const [before, started] = [await servedSerials(hosts), await startTimes(hosts)]
   const status = await site.run('status')
   expect(status.stdout).toMatch(/certificate/)

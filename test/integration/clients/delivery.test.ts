@@ -21,7 +21,7 @@ const reload =
   'if [ -e /run/broken ]; then echo app is broken; exit 3; fi; grep -c BEGIN /etc/app/etcd/ca.crt >>/run/reloads'
 let site: Site
 
-function deliver(keys: Partial<DeliverOptions> = {}, days = 365): void {
+function deliver(keys: Partial<DeliverOptions> = {}, days = 3650): void {
   const to = [{ host: outside, timeouts: { connect: '8s' as const } }, 'node1']
   const all = { to, directory: '/etc/app/etcd', owner: 'ops', reloadWith: ['sh', '-c', reload], ...keys }
   site.edit({ tls: { clients: { app: { cn: 'app', days, deliver: all } } } })

@@ -24,7 +24,7 @@ function deliver(reloadWith = reload, more = {}): void {
 const reloads = async (host: NodeName = 'node4'): Promise<number> =>
   (await hostOutput(host, 'touch /run/reloads; cat /run/reloads; rm /run/reloads')).length
 
-/** With 400 days, all certificates are due. */
+/** With 4000 days, all certificates are due. */
 const nightly = (days = 30) => site.run(['rotate-certs', '--if-expiring', `${days}d`, '--yes'])
 const serverCertificate = (): Promise<string> => hostOutput('node1', 'cat /etc/etcd/tls/server.crt')
 const silence = { code: 0, stdout: '', stderr: '' }
@@ -69,7 +69,7 @@ describe('deliveries and a CA rotation', { timeout: 200_000 }, () => {
   test('the nightly job starts no member that the user has stopped', async () => {
     await expectDone(site.run(['stop', '--yes']))
     expect(await nightly()).toMatchObject(silence)
-    await expectDone(nightly(400))
+    await expectDone(nightly(4000))
     expect(await hostOutput('node1', 'systemctl is-active etcd || :')).toBe('inactive\n')
     await expectDone(site.run('start'))
   })
@@ -79,7 +79,7 @@ describe('deliveries and a CA rotation', { timeout: 200_000 }, () => {
     expect(await nightly()).toMatchObject(silence)
     const before = await serverCertificate()
     await reloads()
-    await expectDone(nightly(400))
+    await expectDone(nightly(4000))
     expect(await serverCertificate()).not.toBe(before)
     expect(await reloads()).toBe(1)
     const store = await storeOf(site)
@@ -120,7 +120,7 @@ describe('tls enable and exec --rolling', { timeout: 200_000 }, () => {
     await hostOutput('node1', 'grep LISTEN_CLIENT_URLS.*http:// /etc/etcd/etcd.env')
     await hostOutput('node4', 'rm /run/broken')
     const before = await serverCertificate()
-    await expectDone(nightly(400))
+    await expectDone(nightly(4000))
     expect(await serverCertificate()).not.toBe(before)
     await expectDone(enable('--continue'))
     await expectDone(site.run('status'))
@@ -132,7 +132,7 @@ describe('tls enable and exec --rolling', { timeout: 200_000 }, () => {
     const run = rolling('--', 'sh', '-c', `${wait}; test ! -e /run/fails`)
     await vi.waitUntil(async () => (await isWaiting('node1')) || isWaiting('node2'), { timeout: 60_000, interval: 500 })
     expect(await nightly()).toMatchObject(silence)
-    for (const refused of [await nightly(400), await site.run('up')]) {
+    for (const refused of [await nightly(4000), await site.run('up')]) {
       expect([refused.code, problemText(refused)]).toEqual([3, expect.stringMatching(/another run[^]*exec --rolling/)])
       expect(problemText(refused)).not.toMatch(/unfinished|--abort/)
     }
@@ -143,7 +143,7 @@ describe('tls enable and exec --rolling', { timeout: 200_000 }, () => {
     expect(problemText(await site.run('up'))).toContain('exec --rolling is unfinished')
     expect(await nightly()).toMatchObject(silence)
     const before = await serverCertificate()
-    await expectDone(nightly(400))
+    await expectDone(nightly(4000))
     expect(await serverCertificate()).not.toBe(before)
     await expectDone(site.run(['exec', '--rolling', '--abort']))
   })

@@ -12,7 +12,7 @@ import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, eventText, expectDone, problemsOf } from '../support/run-events.ts'
-import { issueShortLived } from '../support/short-lived.ts'
+import { installShortLived } from '../support/short-lived.ts'
 import type { Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
 
@@ -77,8 +77,7 @@ test('status warns of a data disk without inodes, and the advised command shows 
 })
 
 test('certificates that expire in a stopped cluster: start refuses at once, and the advice of status starts it', async () => {
-  const expiryMs = await issueShortLived(await storeOf(site), 25)
-  await expectDone(site.run('up'))
+  const expiryMs = await installShortLived(site, 25)
   await expectDone(site.run(['stop', '--yes']))
   await sleep(expiryMs - Date.now() + 1000)
   const refused = await site.run('start')

@@ -4,6 +4,7 @@ import type { MaintainJson } from '#features/maintain/command.ts'
 import type { ClusterStatus } from '#features/status/model.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import { exportClient } from '../support/export-client.ts'
 import { footprints } from '../support/footprint.ts'
 import { holdLock } from '../support/hold-lock.ts'
 import { eventText, notesOf, problemsOf, stoppedMembers } from '../support/run-events.ts'
@@ -26,7 +27,7 @@ afterAll(() => site.remove())
 
 test('the first up names the expiry, and maintain is silent while nothing is due', async () => {
   const up = await site.run('up')
-  expect(notesOf(up), eventText(up)).toMatch(/expire on \d{4}-\d\d-\d\d\n.*etcd-deploy maintain --install.*$/)
+  expect(notesOf(up), eventText(up)).toMatch(/expire on \d{4}-\d\d-\d\d$/)
   expect(await plainly('maintain', '--every', '6h')).toMatchObject({ code: 0, stdout: '', stderr: '' })
   expect((await plainly('status')).stdout).toMatch(/last maintain \d+ seconds? ago on \S+: done · every 6h/)
 })
@@ -61,8 +62,8 @@ test('it renews, delivers and defragments, but applies nothing of an edited inve
   const run = await site.run('maintain')
   expect(run.code, eventText(run)).toBe(4)
   expect(outputOf(run).findings.map(({ code, message }) => code ?? message)).toEqual([
+    expect.stringContaining('the client certificate of byHand expires'),
     'inventory-not-applied',
-    'client-not-delivered',
   ])
   expect(differing(before, await servedSerials(hosts))).toHaveLength(2 * hosts.length)
   const store = await storeOf(site)
@@ -76,6 +77,7 @@ test('it renews, delivers and defragments, but applies nothing of an edited inve
   for (const { dbSize } of await databaseSizes()) expect(dbSize).toBeLessThan(3e6)
   expect(await hostOutput('node1', `etcdctl get kept --rev ${revision} --print-value-only`)).toBe('old\n')
   site.edit(applied)
+  await exportClient(site, 'byHand')
 })
 
 test('status warns of a schedule that has stopped or is too slow, until it is uninstalled', async () => {

@@ -15,6 +15,7 @@ import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { ageCertificates } from '../maintain/age-certificates.ts'
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
+import { exportClient } from '../support/export-client.ts'
 import { eventsOf, expectDone, eventText } from '../support/run-events.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
@@ -97,6 +98,14 @@ describe.runIf(await hasReleasedCommits()).each(commits)('release %s', (commit) 
     const report = await recorder.stop()
     expectUnharmed(report, { longestGapMs: 1000 + report.ownStallMs })
     expect(await startTimes(hosts)).toEqual(before)
+  })
+
+  test('that up has made the certificates long, and status waits until the client has its own', async () => {
+    const { certificate } = (await storeOf(site)).leaf('node1', 'server') ?? expect.fail()
+    expect(certificate.notAfter.getTime()).toBeGreaterThan(Date.now() + 9 * 365 * 86_400_000)
+    const status: unknown = JSON.parse((await site.run('status')).stdout)
+    expect(status).toMatchObject({ exitCode: 4, clientCertificates: [{ client: 'app', due: true }] })
+    await exportClient(site, 'app')
   })
 
   test('the job in the manual for CI has its exit codes', async () => {

@@ -35,6 +35,7 @@ test(
     expect(await servedSerials(['node1'], site.clients.tls)).toEqual(served)
     await expectDone(site.run('rotate-certs'))
     expect(differing(served, await servedSerials(['node1'], site.clients.tls))).toHaveLength(2)
+    await expectDone(site.run('maintain', '--every', '1h'))
     await expectDone(site.run('status'))
     const client = etcdApi(site.clients.endpoints[0]?.url ?? '', site.clients.tls)
     await client.put('still', 'admitted', 20_000).finally(() => client.close())

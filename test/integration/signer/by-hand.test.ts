@@ -37,6 +37,8 @@ test('the commands of docs/signer.md form a cluster whose certificates have only
   await expectHealthy('node1')
   const { certificate } = (await storeOf(site)).leaf('node1', 'server') ?? {}
   expect(certificate).toMatchObject({ dnsNames: [], ipAddresses: [labHost('node1').address] })
+  expect((await statusOf(site)).warnings).toContainEqual(expect.objectContaining({ code: 'maintain-not-scheduled' }))
+  await expectDone(site.run(['maintain', '--every', '1d']))
   expect(await statusOf(site)).toMatchObject({ exitCode: 0 })
 })
 

@@ -56,6 +56,7 @@ test('up, a delivery and member add get certificates of one day, which status do
   expect(eventsOf(run, 'warning').map(({ code }) => code)).toContain('signer-admits-others')
   site.edit({ nodes: { ...site.inventory.nodes, node3: { address: labHost('node3').address } } })
   await expectDone(site.run(['member add', 'node3', '--yes']))
+  await expectDone(site.run(['maintain', '--every', '1h']))
   expect(await statusOf(site)).toMatchObject({ exitCode: 0, certificatesDue: [] })
   const delivered = readCertificate(await hostOutput('node1', 'cat /etc/app/app.crt'))
   expect(delivered.issuer).toContain('Etcd Issuing CA')

@@ -1,9 +1,12 @@
 import type { PkiStore } from '#pki/store.ts'
+import { expectDone } from './run-events.ts'
+import type { Site } from './site.ts'
+import { storeOf } from './store.ts'
 
 const dayMs = 86_400_000
 
 /** Issues the same certificates again, valid for the given number of seconds. Returns when they expire. */
-export async function issueShortLived(store: PkiStore, seconds: number): Promise<number> {
+async function issueShortLived(store: PkiStore, seconds: number): Promise<number> {
   const notBefore = new Date(Date.now() - 300_000)
   const days = (300 + seconds) * (1000 / dayMs)
   const leaves = [...new Map(store.issued.map((each) => [`${each.name} ${each.kind}`, each])).values()].flatMap(
@@ -16,4 +19,11 @@ export async function issueShortLived(store: PkiStore, seconds: number): Promise
     }),
   )
   return Math.max(...issued.map(({ certificate }) => certificate.notAfter.getTime()))
+}
+
+/** Like `issueShortLived`, and installs them. `up` would replace them by long ones, but this renewal keeps valid ones. */
+export async function installShortLived(site: Site, seconds: number): Promise<number> {
+  const expiryMs = await issueShortLived(await storeOf(site), seconds)
+  await expectDone(site.run(['rotate-certs', '--if-expiring', '0d']))
+  return expiryMs
 }
