@@ -68,7 +68,7 @@ test.each([
 test('up renews a short revocation list once, and plan names that', async () => {
   const store = await storeOf(20, 365, 1)
   const opened = async (): Promise<ClusterPki> => {
-    const pki = run({ state: { ...openState(of), openPkiToSign: () => Promise.resolve(store) } as PkiOptions['state'] })
+    const pki = run({ state: { ...openState(of), openPkiToSign: () => Promise.resolve(store) } })
     await pki.open()
     return pki
   }
