@@ -61,10 +61,14 @@ export function memberEnv(cluster: HostCluster, node: Node, context: EnvContext)
     Object.entries(variables)
       .map(([name, value]) => `${envFileLine(name, value)}\n`)
       .join('')
-  const body = `${lines(environment)}# Ignored by etcd once the member has data:\n${lines(initial)}`
+  const choice = cluster.noBackup === 'off' ? `${backupsOffLine}\n` : ''
+  const body = `${choice}${lines(environment)}# Ignored by etcd once the member has data:\n${lines(initial)}`
   const text = namingWriter(context.before, (writer) => `${managedHeader(cluster)}\n${writer}\n${body}`)
   return { text, environment }
 }
+
+/** Tells `adopt` that the timers for backups are missing by choice. */
+export const backupsOffLine = '# The inventory turns backups off.'
 
 /**
  * The variable with the checksum of the unit that a member was started with. A change does not require a restart. The

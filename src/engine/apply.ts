@@ -8,10 +8,12 @@ import type { Change, HostReading } from './playbook.ts'
 import type { Observer, Writer } from './run-context.ts'
 import { scriptFailure } from './script-failure.ts'
 
-export interface Applied {
+export interface Applied<S> {
   /** The state of the hosts after the wave, read in the command that changed them. */
   readings: Map<string, HostReading>
   failures: DeployError[]
+  /** The optional changes that have failed. They are not among `failures`. */
+  givenUp: Change<S>[]
 }
 
 /** `fence` is undefined only for scripts that take a lock of their own. */
@@ -20,7 +22,7 @@ type Applier = Observer & { fence: Writer['fence'] | undefined }
 let lastId = 0
 
 /** Applies a wave in parallel, with one command per host. A failed change stops only its own host's later changes. */
-export async function apply<S>(applier: Applier, wave: Wave<S>, waveNumber: number): Promise<Applied> {
+export async function apply<S>(applier: Applier, wave: Wave<S>, waveNumber: number): Promise<Applied<S>> {
   // Store the shared state before the wave, so that a failure is not reported as the failure of a host.
   if (applier.fence?.keeper !== undefined) await applier.fence.keeper.beforeChange()
   const numbered = wave.map((change) => ({ change, id: `c${++lastId}` }))
@@ -31,7 +33,7 @@ export async function apply<S>(applier: Applier, wave: Wave<S>, waveNumber: numb
   })
   const byHost = Map.groupBy(numbered, ({ change }) => change.host)
   const limit = pLimit(applier.concurrency)
-  const applied: Applied = { readings: new Map(), failures: [] }
+  const applied: Applied<S> = { readings: new Map(), failures: [], givenUp: [] }
   const settled = await Promise.allSettled(
     [...byHost].map(([name, changes]) => limit(() => applyToHost(applier, name, changes, applied))),
   )
@@ -45,7 +47,12 @@ interface Numbered<S> {
   id: string
 }
 
-async function applyToHost<S>(applier: Applier, name: string, changes: Numbered<S>[], applied: Applied): Promise<void> {
+async function applyToHost<S>(
+  applier: Applier,
+  name: string,
+  changes: Numbered<S>[],
+  applied: Applied<S>,
+): Promise<void> {
   const probes = collectProbes(applier.probes(name))
   let current = 0
   let begunMs: number | undefined
@@ -57,7 +64,15 @@ async function applyToHost<S>(applier: Applier, name: string, changes: Numbered<
     if (failed === undefined) return applier.emit({ ...about, outcome: 'done', durationMs })
     const { cause: _, ...error } = failed
     applier.emit({ ...about, outcome: 'failed', durationMs, error })
-    applied.failures.push(new DeployError(failed))
+    if (change.optional === undefined) return void applied.failures.push(new DeployError(failed))
+    applied.givenUp.push(change)
+    const cause = failed.answered === undefined ? failed.message : `${failed.message} (${failed.answered})`
+    applier.emit({
+      type: 'warning',
+      host: name,
+      message: `${change.optional.risk}: ${cause}`,
+      next: [change.optional.next],
+    })
   }
 
   function progress(at: { state: string } | { done: number; total: number; unit: 'bytes' }): void {

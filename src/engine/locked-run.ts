@@ -8,7 +8,7 @@ import { endIntent, writeRecord } from './intent.ts'
 import type { Locks } from './locks.ts'
 import { observe } from './observe.ts'
 import { narrow, nextWave, stageAt, type Wave } from './plan.ts'
-import type { Change, HostReading, Occasion, Probe, Stage, Provider } from './playbook.ts'
+import type { Change, HostReading, Occasion, Probe, Stage, Step, Provider } from './playbook.ts'
 import { refuse, refuseUnlessAllowed } from './refuse.ts'
 import type { Outcome, RunContext } from './run-context.ts'
 
@@ -22,6 +22,8 @@ export async function runLocked<W, S, T>(
   /** Hosts that must be read again, as the last wave may have changed them. */
   const stale = new Set([...context.connections.keys()].filter((host) => !readings.has(host)))
   const fitForQuorumCheck = new WeakSet(readings.values())
+  /** Hosts on which an optional change has failed. */
+  const givenUp = new Set<string>()
   let waves = 0
 
   await refresh('before changes')
@@ -93,7 +95,7 @@ export async function runLocked<W, S, T>(
   async function applyFrom(state: S, wave: Wave<S>, run: StageRun<W, S, T>): Promise<void> {
     for (const change of wave) countAttempt(run.applied, change)
     const predicted = wave.reduce((before, change) => change.predict(before), state)
-    const next = nextWave(narrow(run.stage.steps, context.on), run.desired, predicted)
+    const next = nextWave(stepsOf(run.stage), run.desired, predicted)
     if (next.length > 0 && [...wave, ...next].every((change) => change.testsItself === true && !isGuarded(change))) {
       await applyWave(wave, 'during changes', 'no host')
       context.signal.throwIfAborted()
@@ -104,6 +106,14 @@ export async function runLocked<W, S, T>(
     await applyWave(wave, stopFollows ? 'before a stop' : 'during changes', reads)
   }
 
+  function stepsOf({ steps }: Stage<W, S, T>): Step<W, S>[] {
+    return narrow(steps, context.on).map((step) => ({
+      ...step,
+      next: (wanted, state) =>
+        step.next(wanted, state).filter(({ host, optional }) => optional === undefined || !givenUp.has(host)),
+    }))
+  }
+
   /** Plans the next wave. If that takes a member down, all hosts are read again and the wave is planned again. */
   async function plan(stage: Stage<W, S, T>): Promise<{ wave: Wave<S>; desired: W }> {
     const checked = async (): Promise<{ wave: Wave<S>; desired: W }> => {
@@ -112,7 +122,7 @@ export async function runLocked<W, S, T>(
       refuse(context, provider.check(observed()))
       const prepared = await prepare(stage)
       const desired = stage.desired?.(prepared, observed()) ?? prepared
-      return { desired, wave: nextWave(narrow(stage.steps, context.on), desired, observed()) }
+      return { desired, wave: nextWave(stepsOf(stage), desired, observed()) }
     }
     const planned = await checked().catch(async (error: unknown) => {
       // The last wave may have changed a host since it was read, for example a member that was about to write its first
@@ -165,6 +175,7 @@ export async function runLocked<W, S, T>(
     const applied = await apply({ ...context, emit, probes }, wave, waves)
     if (reads !== 'no host') keep([...applied.readings, ...((await others) ?? [])], when)
     for (const { takesDown } of wave) if (takesDown !== undefined) context.restarted.add(takesDown)
+    for (const { host } of applied.givenUp) givenUp.add(host)
     const { failures } = applied
     if (failures.length > 0) throw combineErrors(failures, `${failures.length} hosts failed`)
   }

@@ -11,15 +11,17 @@ export type Wave<S> = Change<S>[]
 export function nextWave<W, S>(steps: readonly Step<W, S>[], desired: W, observed: S): Wave<S> {
   const wave: Wave<S> = []
   let predicted = observed
-  for (const step of steps) {
+  for (const [index, step] of steps.entries()) {
     const changes = step.next(desired, predicted)
     if (changes.length === 0) continue
     const down = changes.find((change) => change.takesDown !== undefined)
     if (down !== undefined) return wave.length === 0 ? [down] : wave
     if (step.barrier === true && wave.length > 0) return wave
     wave.push(...changes)
-    if (step.barrier === true) return wave
     predicted = changes.reduce((state, change) => change.predict(state), predicted)
+    if (step.barrier !== true) continue
+    const rest = nextWave(steps.slice(index + 1), desired, predicted)
+    return rest.every(({ optional }) => optional !== undefined) ? [...wave, ...rest] : wave
   }
   return wave
 }

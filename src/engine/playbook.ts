@@ -40,6 +40,11 @@ export interface Change<S> {
   testsItself?: true
   /** The script only waits, for example until a member is healthy. The host does not count as changed. */
   waits?: true
+  /**
+   * The change belongs to a side feature, in the last step of its stage. If it fails, the run prints a warning that
+   * begins with `risk`, and does not try it again. It needs no wave of its own, even after a barrier.
+   */
+  optional?: { risk: string; next: string }
   /** The script runs on the host as root. A nonzero exit status skips the later changes of this host only. */
   script: Script
   /** Deadline of the script in milliseconds, without uploads. */

@@ -35,6 +35,7 @@ import { localPath } from './paths/local-path.ts'
 import { defaultPaths, pathOptions } from './paths/path-presets.ts'
 import { installedFolders } from './paths/path-rules.ts'
 import { plainOf } from './plain-keys.ts'
+import { defaultBackupDirectory, directoryCollisions } from './rules/backup.ts'
 import { machineName } from './rules/deliveries.ts'
 import { signerOf } from './rules/signer.ts'
 import { secretSource } from './secret-source.ts'
@@ -64,7 +65,7 @@ export function cluster(inventory: Inventory, warnings: string[], at: Surroundin
     paths: pathsOf(inventory),
     service,
     pki: pkiOf(inventory, at),
-    ...(inventory.backup && { backup: backupOf(inventory.backup, service.name, at) }),
+    ...backupKeysOf(inventory, service.name, at),
     ...(inventory.auth && { auth: authOf(inventory.auth, inventory.cluster, at) }),
     ...(passphrase && { state: stateOf(passphrase, inventory) }),
     ...(deliveries.length > 0 && { deliveries }),
@@ -193,8 +194,17 @@ function pathsOf({ paths, binaries }: Inventory): Paths {
   }
 }
 
+/** The default must not make an inventory invalid, so a cluster whose paths leave no place for it gets no backups. */
+function backupKeysOf(inventory: Inventory, service: string, at: Surroundings): Pick<Cluster, 'backup' | 'noBackup'> {
+  if (inventory.backup === false) return { noBackup: 'off' }
+  if (inventory.backup !== undefined) return { backup: backupOf(inventory.backup, service, at) }
+  const backup = backupOf({}, service, at)
+  const [collision] = directoryCollisions(inventory, backup.directory)
+  return collision === undefined ? { backup: { ...backup, isDefault: true } } : { noBackup: { collision } }
+}
+
 function backupOf(backup: BackupOptions, service: string, at: Surroundings): Backup {
-  const { every, test, journal, directory, metricsDirectory, copyWith, secrets } = backup
+  const { every = '6h', test = '7d', journal, directory, metricsDirectory, copyWith, secrets } = backup
   const sources = Object.entries(secrets ?? {}).flatMap(([name, option]): [string, SecretSource][] => {
     const source = secretSource(option, name, at)
     return source === undefined ? [] : [[name, source]]
@@ -202,9 +212,9 @@ function backupOf(backup: BackupOptions, service: string, at: Surroundings): Bac
   return {
     everyS: parseSeconds(every) ?? NaN,
     ...plainOf('backup', backup),
-    ...(test !== undefined && { testS: parseSeconds(test) ?? NaN }),
+    testS: parseSeconds(test) ?? NaN,
     ...(journal !== undefined && { journalS: parseSeconds(journal) ?? NaN }),
-    directory: canonicalPath(directory ?? `/var/backups/${service}`),
+    directory: canonicalPath(directory ?? defaultBackupDirectory(service)),
     metricsDirectory: canonicalPath(metricsDirectory ?? '/var/lib/prometheus/node-exporter'),
     ...(copyWith !== undefined && { copyWith }),
     secrets: Object.fromEntries(sources),

@@ -32,8 +32,8 @@ export interface Inventory {
   paths?: PathPreset | PathOptions
   /** The systemd unit, its user and its groups. */
   service?: ServiceOptions
-  /** Backups that the hosts save by themselves. Default: none. */
-  backup?: BackupOptions
+  /** Backups that the hosts save by themselves. Default: every 6 hours. `false` turns them off. */
+  backup?: BackupOptions | false
   /** Users and roles of etcd. Default: none, so every client may read and change all keys. */
   auth?: AuthOptions
   /**
@@ -85,8 +85,8 @@ export interface UserOptions {
 }
 
 export interface BackupOptions {
-  /** Time between two backups on each host: `'30m'`, `'6h'`, `'1d'`. */
-  every: string
+  /** Time between two backups on each host: `'30m'`, `'6h'`, `'1d'`. Default: `'6h'`. */
+  every?: string
   /**
    * How many backups each host keeps: the most recent ones, and the newest of each day and of each week. Default:
    * `{ last: 8, daily: 14, weekly: 8 }`.
@@ -97,7 +97,7 @@ export interface BackupOptions {
    * Default: none.
    */
   journal?: string
-  /** Time between two tests that restore the newest backup: `'7d'`. Default: none. */
+  /** Time between two tests that restore the newest backup. Default: `'7d'`. */
   test?: string
   /** Directory on the hosts. Default: `/var/backups/etcd`, or with another `service.name` instead of `etcd`. */
   directory?: string

@@ -16,6 +16,8 @@ export interface Cluster extends Plain<'inventory'> {
   service: Service
   pki: { dir: string; passphrase?: SecretSource; signer?: Signer }
   backup?: Backup
+  /** Why `backup` is absent. `off`: the inventory says `false`. Otherwise the default directory is in one of `paths`. */
+  noBackup?: 'off' | { collision: string }
   auth?: Auth
   /** Present if the hosts keep the state too. `declared`: the inventory as its file exports it. */
   state?: { passphrase: SecretSource; declared: object }
@@ -47,8 +49,10 @@ export interface AuthUser {
 
 /** Backups that the hosts save by themselves. */
 export interface Backup extends Plain<'backup'> {
+  /** Set if the inventory has no `backup`. */
+  isDefault?: true
   everyS: number
-  /** The time between two tests of a restore. */
+  /** The time between two tests of a restore. A stored record of the inventory may lack it. */
   testS?: number
   /** The time between two runs that save the journal. */
   journalS?: number

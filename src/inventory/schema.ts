@@ -254,7 +254,7 @@ const service = z.strictObject({
 const interval = (least: string, most: string) => text((value) => intervalProblem(value, least, most))
 const kept = whole(0, 10_000, 'a number of backups').exactOptional()
 const backup = z.strictObject({
-  every: interval('10m', '90d'),
+  every: interval('10m', '90d').exactOptional(),
   keep: z
     .strictObject({ last: whole(1, 10_000, 'a number of backups').exactOptional(), daily: kept, weekly: kept })
     .exactOptional(),
@@ -338,7 +338,9 @@ export const schema = z.strictObject({
   tls: tls.exactOptional(),
   paths: paths.exactOptional(),
   service: service.exactOptional(),
-  backup: backup.exactOptional(),
+  backup: z
+    .union([backup, z.literal(false)], "write a record such as { every: '1h' }, or false for none")
+    .exactOptional(),
   auth: auth.exactOptional(),
   state: z.strictObject({ passphrase: secret }).exactOptional(),
 })

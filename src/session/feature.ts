@@ -29,8 +29,8 @@ export interface Feature extends DeclaresOperations<OperationKind>, DeclaresFile
 
   /** Returns what it adds to the desired state of every member. */
   additions?(facts: Preparing): Promise<Additions | undefined>
-  /** Secures the data before an operation with `--use-backup`. Returns the name of the backup, or throws. */
-  insteadOfSnapshot?: (before: BeforeChange, observed: ObservedState) => Promise<string>
+  /** Secures the data before an operation with `--use-backup`. Returns the backup's name, or undefined if no host can save one. */
+  insteadOfSnapshot?: (before: BeforeChange, observed: ObservedState) => Promise<string | undefined>
   /** Loads its record of a command that may change the cluster. */
   recordRun?(run: Pick<Session, 'cluster' | 'connections'> & { command: string; id: string }): Promise<RunRecorder>
   /** Loads the work that keeps `pki/` on the hosts. Called only if the inventory has `state`. */

@@ -363,6 +363,7 @@ function cluster(shape: Shape, ...more: string[]): Pick<Scenario, 'begin' | 'set
   version: '${version}',
   tls: { mode: '${tls}' },
   ssh: { user: 'root' },
+  backup: false,
 ${auth}  nodes: {
 ${lines.join('')}  },
 }

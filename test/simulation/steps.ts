@@ -80,7 +80,8 @@ export async function takeStep(setting: Setting, world: World, step: string, mus
     throw new Error(`${command}: ${outcome.answer.message}`)
   const after = cut === undefined ? outcome.world : cuts[indexOf(cuts, cut)]?.world
   if (after === undefined) throw new Error(`${command} has ${cuts.length} cuts`)
-  return after
+  // `adopt ADDRESS` writes a new inventory, and the model has no backups.
+  return /^adopt \d/.test(command) ? withEdit(after, /(?= {2}nodes: )/, '  backup: false,\n') : after
 }
 
 /** Runs a command as the user, and watches that it does no harm. `cuts` gets the distinct states on its way. */

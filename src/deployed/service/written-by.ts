@@ -10,7 +10,7 @@ export interface Writer {
  * Add 1 for each change of the files on hosts. Then an older etcd-deploy asks before it replaces the files of a newer
  * one. Files of revision 1 do not contain their revision.
  */
-const revision = 10
+const revision = 11
 
 /** The etcd-deploy that runs now. */
 export const thisWriter: Writer = { version: ownVersion(), revision }

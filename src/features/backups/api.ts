@@ -1,7 +1,10 @@
 /** What other features may import from this one. */
 export { backUpAfterDowngrade, backUpAfterRestore, type RestoredBy } from './first-backup.ts'
+export { backupObstacles } from './obstacles.ts'
+export { deleteDefaultBackups, findDefaultBackups, type PurgedBackups } from './purge.ts'
 export type { BackupsStatus } from './status/ages.ts'
 export { hashDatabase, testBeforeRestore, testRestore, type Tested } from './stored/test-restore.ts'
 export { checkBackupSpace } from './stored/backup-space.ts'
+export { removeBackupTimer } from './job/steps.ts'
 export { backupOptionsOn } from './job/options.ts'
 export { leasedKeysOnHost } from './stored/leased-keys.ts'

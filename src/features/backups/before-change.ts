@@ -6,14 +6,18 @@ import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { BeforeChange } from '#session/operation/snapshot-before.ts'
 import type { Session } from '#session/session.ts'
 import { saveInTurn } from '#snapshots/in-turn.ts'
+import { jobLayoutOf } from './job/layout.ts'
 import { saveOn } from './now.ts'
 
 /**
  * Makes sure that a host which stays in the cluster has a good backup of the current data. Saves a new backup if there
- * were writes since the last one.
+ * were writes since the last one. Returns undefined if no host has the job for the default backups.
  */
-export async function backUpBeforeChange(before: BeforeChange, observed: ObservedState): Promise<string> {
+export async function backUpBeforeChange(before: BeforeChange, observed: ObservedState): Promise<string | undefined> {
   const { of: session, without, leaving } = before
+  const { settings } = jobLayoutOf(session.cluster)
+  const hasJob = reachedHosts(observed).some(([, on]) => on.files.has(settings))
+  if (!hasJob && session.cluster.backup?.isDefault === true) return undefined
   const healthy = reachedHosts(observed).filter(([name, on]) => name !== without && isHealthy(on))
   const statuses = healthy.flatMap(([, on]) => on.etcd?.status ?? [])
   const present = {

@@ -27,6 +27,7 @@ export function backupNow(options: ChangeOptions): Promise<ExitCode> {
       }
     }
     const hosts = connectedHosts(session).filter((name) => session.on?.has(name) !== false)
+    if (session.on === undefined) await restoreTurns(session, hosts)
     if (!(await saveJournal(session, hosts)))
       errors.push(
         new DeployError({
@@ -39,6 +40,15 @@ export function backupNow(options: ChangeOptions): Promise<ExitCode> {
     return exitCode.done
   })
 }
+
+/** The first host keeps its schedule. A failure only leaves the turns close together, so it is ignored. */
+async function restoreTurns({ cluster, connections, signal }: Session, hosts: readonly string[]): Promise<void> {
+  const script = { text: restoreTurn, args: [`${cluster.service.name}-backup.timer`] }
+  const options = { what: 'spread the next backups', signal, timeoutMs: 60_000 }
+  await Promise.allSettled(hosts.slice(1).map((host) => runScript(hostOf(connections, host), script, options)))
+}
+
+const restoreTurn = shellFile(import.meta.url, './restore-turn.sh')
 
 /**
  * Runs the backup job on one host. `restore` is written to the field of that name in the backup's description. If it is

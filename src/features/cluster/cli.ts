@@ -108,7 +108,10 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
   withHostOptions(down, ['down', 'down inventory.ts --yes', 'down --without node3'])
     .description('remove the cluster from its hosts; its data is renamed, not deleted')
     .argument('[inventory]', 'inventory file')
-    .option('--purge', 'delete the data, also older data that was renamed')
+    .option(
+      '--purge',
+      'delete the data, also older data that was renamed, and the backups unless the inventory sets backup',
+    )
     .option(
       '--without <members>',
       'ignore these members (names or IDs, separated by commas), because their hosts are lost or not in the inventory',

@@ -1,12 +1,13 @@
 import { suggest } from '#base/suggest.ts'
 import { isClientRevoked } from '#desired/revoked-clients.ts'
+import { backupObstacles } from '#features/backups/api.ts'
 import { warnOfV2Keys } from '#observe/data/v2-keys.ts'
 import { leafPath } from '#pki/files.ts'
 import { warnOfAlarms, reportEndpoints } from '#session/print-cluster.ts'
 import type { Session } from '#session/session.ts'
 import type { FollowUp } from '#session/stages/follow-up.ts'
 
-/** Prints how clients reach the cluster, and warns about alarms and keys of the v2 API. */
+/** Prints how clients reach the cluster, and warns about alarms, keys of the v2 API and missing backups. */
 export const reportCluster: FollowUp = {
   async apply(session, _, observed) {
     const { cluster, emit } = session
@@ -19,6 +20,7 @@ export const reportCluster: FollowUp = {
     })
     warnOfAlarms(session, observed)
     warnOfV2Keys(session, observed)
+    for (const obstacle of backupObstacles(cluster, observed)) emit({ type: 'warning', ...obstacle })
   },
 }
 

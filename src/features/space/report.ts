@@ -72,7 +72,7 @@ function remarks({ members, outOfSpace, compactedBy, backupsUnread }: SpaceJson)
     lines.push(
       backupsUnread
         ? `The growth is unknown, and the backups on ${backupsUnread.join(', ')} could not be read.`
-        : "The growth is unknown until a host has backups that are an hour apart (backup: { every: '6h' } in the inventory).",
+        : 'The growth is unknown until a host has backups that are an hour apart.',
     )
   if (outOfSpace) lines.push(`The alarm NOSPACE stops all writes. To end it: ${suggest`space --reclaim`}`)
   else if (members.some(({ fragmented }) => fragmented))

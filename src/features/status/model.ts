@@ -76,6 +76,8 @@ export interface SectionsJson {
   backups: BackupsStatus | null
   /** The hosts whose backups could not be listed, so that `backups` leaves them out. Absent if there are none. */
   backupsUnread?: string[]
+  /** Present if the inventory says `backup: false`. */
+  backupsOff?: true
   /** Absent if the inventory sets no `backup.journal`, or if no host could be read. */
   journal?: JournalStatus
   /** Users and roles. Absent if the inventory has no `auth`. */

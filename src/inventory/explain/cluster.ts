@@ -100,7 +100,8 @@ function pathsOf({ binaries }: Cluster, paths: Paths, find: FindOrigin, preset: 
   ]
 }
 
-function backupOf({ backup }: Cluster, find: FindOrigin): Explained[] {
+function backupOf({ backup, noBackup }: Cluster, find: FindOrigin): Explained[] {
+  if (noBackup === 'off') return [explained(find, ['backup'], false)]
   if (backup === undefined) return []
   const { everyS, testS = null, journalS, directory, metricsDirectory, copyWith = null, secrets } = backup
   const named = Object.entries(secrets).map(([name, source]) => [name, secretText(source)])

@@ -5,10 +5,20 @@ import { copyPaths } from '../paths/copy-paths.ts'
 import { canonicalPath, isWithin } from '../paths/host-path.ts'
 import { defaultPaths, pathOptions } from '../paths/path-presets.ts'
 
+export function defaultBackupDirectory(service: string): string {
+  return `/var/backups/${service}`
+}
+
 /** Checks that backups are not in a directory that `down` renames or removes. */
-export function backupProblems({ backup, paths, nodes = {} }: Partly<Inventory>): InventoryProblem[] {
-  if (backup?.directory === undefined) return []
-  const directory = canonicalPath(backup.directory)
+export function backupProblems(inventory: Partly<Inventory>): InventoryProblem[] {
+  const { backup } = inventory
+  if (backup === false || backup?.directory === undefined) return []
+  const collisions = directoryCollisions(inventory, canonicalPath(backup.directory))
+  return collisions.map((reason) => ({ path: ['backup', 'directory'], reason }))
+}
+
+/** Returns a sentence for each directory of the cluster that contains this one. */
+export function directoryCollisions({ paths, nodes = {} }: Partly<Inventory>, directory: string): string[] {
   const common = { ...defaultPaths(paths), ...pathOptions(paths) }
   const folders = [
     ...Object.entries(common).map(([key, folder]) => [pathText(['paths', key]), folder]),
@@ -19,13 +29,13 @@ export function backupProblems({ backup, paths, nodes = {} }: Partly<Inventory>)
   ]
   return folders.flatMap(([name = '', folder]) =>
     folder !== undefined && isWithin(directory, canonicalPath(folder))
-      ? [{ path: ['backup', 'directory'], reason: `${directory} is inside ${name} (${canonicalPath(folder)})` }]
+      ? [`${directory} is inside ${name} (${canonicalPath(folder)})`]
       : [],
   )
 }
 
 export function backupWarnings({ backup, nodes = {} }: Partly<Inventory>): string[] {
-  if (backup === undefined) return []
+  if (backup === undefined || backup === false) return []
   if (backup.copyWith === undefined)
     return Object.keys(nodes).length === 1
       ? ['backup: the only host has both the data and its backups: set backup.copyWith to copy them to another place']

@@ -30,7 +30,7 @@ function textFiles(cluster: Cluster): string[] {
     at.adopted,
     at.maintained,
     at.takenBack,
-    ...featurePaths(cluster, 'text', 'script'),
+    ...featurePaths(cluster, 'text'),
     at.binarySums,
     at.clientCa,
     at.peerCa,
@@ -46,7 +46,7 @@ function hashedFiles(cluster: Cluster): string[] {
   const login = loginLayoutOf(cluster)
   return [
     ...textFiles(cluster),
-    ...featurePaths(cluster, 'secret'),
+    ...featurePaths(cluster, 'script', 'secret'),
     at.serverKey,
     at.peerKey,
     ...(cluster.auth === undefined ? [] : [at.tokenKey]),

@@ -62,8 +62,9 @@ export async function snapshotBeforeChange(before: BeforeChange, { useBackup }: 
 export async function backUpOnHosts(before: BeforeChange, observed: ObservedState): Promise<string | undefined> {
   const { cluster } = before.of
   const { insteadOfSnapshot } = features().find((feature) => feature.insteadOfSnapshot !== undefined) ?? {}
-  if (cluster.backup !== undefined && before.hasNoBackups !== true && insteadOfSnapshot !== undefined)
-    return insteadOfSnapshot(before, observed)
+  const hasBackups = cluster.backup !== undefined && before.hasNoBackups !== true
+  const backup = hasBackups ? await insteadOfSnapshot?.(before, observed) : undefined
+  if (backup !== undefined) return backup
   await (await import('#snapshots/keep-on-host.ts')).keepOnHost(before, observed, snapshotName(cluster))
   return undefined
 }

@@ -55,6 +55,6 @@ export function applyWaveAndRead<S>(
   wave: Wave<S>,
   probes: Observer['probes'],
   number = 1,
-): Promise<Applied> {
+): Promise<Applied<ObservedState>> {
   return apply({ ...contextOf(session), probes }, wave, number)
 }

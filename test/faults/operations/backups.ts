@@ -15,6 +15,8 @@ export const backupOperations: readonly Operation[] = [
     variant: 'timers for backups',
     clients: 'served',
     async begin({ site }) {
+      site.edit({ backup: false })
+      await expectDone(site.run('up'))
       site.edit({ backup })
       return { args: [], end: () => endBackups(site, 'active') }
     },
@@ -24,9 +26,7 @@ export const backupOperations: readonly Operation[] = [
     variant: 'without timers for backups',
     clients: 'served',
     async begin({ site }) {
-      site.edit({ backup })
-      await expectDone(site.run('up'))
-      withoutBackup(site)
+      site.edit({ backup: false })
       return { args: [], end: () => endBackups(site, 'inactive') }
     },
   },
@@ -63,17 +63,13 @@ export const backupOperations: readonly Operation[] = [
   },
 ]
 
-/** Checks the timers, and restores the cluster without them. */
+/** Checks the timers, and returns to the default backups. */
 export async function endBackups(site: Site, state: 'active' | 'inactive'): Promise<void> {
   for (const host of hosts)
     for (const timer of ['etcd-backup.timer', 'etcd-backup-test.timer'])
       expect(await hostOutput(host, `systemctl is-active ${timer} || :`), host).toBe(`${state}\n`)
-  withoutBackup(site)
-  await expectDone(site.run('up'))
-  await Promise.all(hosts.map((host) => hostOutput(host, 'rm -rf /var/backups/etcd')))
-}
-
-function withoutBackup(site: Site): void {
   delete site.inventory.backup
   site.edit({})
+  await expectDone(site.run('up'))
+  await Promise.all(hosts.map((host) => hostOutput(host, 'rm -rf /var/backups/etcd/*')))
 }

@@ -143,6 +143,10 @@ describe('backups never look better than they are', { timeout: 200_000 }, () => 
       const found = await hostOutput(host as NodeName, `grep -c ${rightValue} /var/backups/etcd/*/${name}.db || :`)
       expect(found === '0\n', name).toBe(suspect !== null)
     }
+    expect(await backupStatus(site)).toMatchObject({
+      code: 1,
+      warnings: expect.stringContaining(`${suspects[0]!.member}: its data differs from that of other members`),
+    })
     expect(await listText()).toContain(`${suspects[0]!.name} is suspect: the data of ${suspects[0]!.member} differs`)
   })
 

@@ -20,12 +20,6 @@ let site: Site
 
 beforeAll(async () => {
   site = await newCluster(hosts, { backup })
-  // The timer of the first host would start a backup after a minute, in the middle of a test.
-  const later = '/run/systemd/system/etcd-backup.timer.d'
-  await hostOutput(
-    'node1',
-    `mkdir -p ${later}; printf '[Timer]\\nOnActiveSec=\\nOnActiveSec=1h\\n' >${later}/later.conf; systemctl daemon-reload; systemctl restart etcd-backup.timer`,
-  )
   await hostOutput('node1', putKeys(1, 50))
 })
 
@@ -209,15 +203,16 @@ describe('the timers end, and the backups stay', () => {
     expect(files).toMatch(/\.db\n/)
   }
 
-  test('if backup is removed from the inventory, with member remove and with down', { timeout: 300_000 }, async () => {
+  test('with backup: false, with member remove and with down', { timeout: 300_000 }, async () => {
     const files = { node1: await filesOn('node1'), node2: await filesOn('node2'), node3: await filesOn('node3') }
     const remove = await site.run(['member remove', 'node3', '--yes', '--no-snapshot'])
     expect(remove.code, remove.stdout).toBe(0)
     await expectEnded('node3', files.node3)
 
-    const { backup: _, ...without } = site.inventory
-    site.inventory = without
-    site.edit({ nodes: { node1: { address: labHost('node1').address }, node2: { address: labHost('node2').address } } })
+    site.edit({
+      backup: false,
+      nodes: { node1: { address: labHost('node1').address }, node2: { address: labHost('node2').address } },
+    })
     const up = await site.run('up')
     expect(up.code, up.stdout).toBe(0)
     expect(eventsOf(up, 'change-begin').map(({ what }) => what)).toContainEqual(expect.stringContaining(folder))
@@ -225,6 +220,9 @@ describe('the timers end, and the backups stay', () => {
 
     site.edit({ backup })
     await expectDone(site.run('up'))
+    // The cluster has data, so it gets a backup at once.
+    expect(await filesOn('node1')).not.toBe(files.node1)
+    files.node1 = await filesOn('node1')
     const down = await site.run(['down', '--purge', '--yes'])
     expect(down.code, down.stdout).toBe(0)
     expect(eventsOf(down, 'change-begin').map(({ what }) => what)).toContainEqual(expect.stringContaining(folder))

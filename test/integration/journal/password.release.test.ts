@@ -55,7 +55,7 @@ test(
       await hostOutput('node1', 'ls /etc/etcd-backup /etc/systemd/system /etc/systemd/system/timers.target.wants'),
     ).not.toMatch(/-(journal|backlog)\./)
     expect(await hostOutput('node1', 'systemctl is-active etcd-backup.timer; ls /etc/etcd-backup')).toMatch(
-      /^active\njob.sh\nsecrets\nsettings\n$/,
+      /^active\njob.sh\nsecrets\nsettings\ntest.sh\n$/,
     )
   },
 )

@@ -42,8 +42,8 @@ test(
     await hostOutput('node1', "sed -i -E 's/^(time|tested)=..../\\1=2020/' /var/backups/etcd/*/*.info")
     await cron()
     await expectOnly('etcdBackupNotCopied', 'etcdBackupNotTested', 'etcdBackupTooOld')
-    delete site.inventory.backup
     site.edit({
+      backup: false,
       tls: { leafDays: 5, clients: { app: { cn: 'app', deliver: { to: ['node2'], directory: '/etc/app/tls' } } } },
     })
     await expectDone(site.run('up'))

@@ -10,7 +10,7 @@ import { expectDone, notesOf } from '../support/run-events.ts'
 import { clusterOn, keysOn, long, put } from './lost-quorum.ts'
 
 test('with --use-backup, the data that a restore replaces stays on a host', long, async () => {
-  const site = await clusterOn(['node1'])
+  const site = await clusterOn(['node1'], { backup: false })
   const file = join(site.folder, 'saved.db')
   await put('node1', 'first')
   await expectDone(site.run(['snapshot save', file]))

@@ -82,12 +82,20 @@ if (!isReleaseRun)
       await cutSessions(host)
       await first
       expect(await hostOutput(host, 'systemctl start --no-block etcd; sleep 1; pgrep -cx etcd || :')).toBe('0\n')
-      await hostOutput('node3', 'systemd-run --no-block --unit=etcd-backup --service-type=oneshot sleep 300')
+      const slow = '/run/systemd/system/etcd-backup.service.d'
+      await hostOutput(
+        'node3',
+        `mkdir ${slow}; printf '[Service]\\nExecStartPre=/bin/sleep 300\\n' >${slow}/slow.conf
+        systemctl daemon-reload; systemctl start --no-block etcd-backup`,
+      )
       const second = await site.run('space --reclaim --yes', {
         killAt: 2,
         whileStopped: async () => {
           await hostOutput(host, 'rm /tmp/held')
-          await hostOutput('node3', 'systemctl stop etcd-backup')
+          await hostOutput(
+            'node3',
+            `systemctl stop etcd-backup; systemctl reset-failed; rm -r ${slow}; systemctl daemon-reload`,
+          )
         },
       })
       expect(second.code, eventText(second)).toBe(0)

@@ -63,7 +63,9 @@ for (const version of versions)
       await hostOutput('node1', 'etcdctl get history --rev=6 --keys-only')
       const repair = await run(0, 'space --reclaim --yes --allow-downtime')
       expect(notesOf(repair)).toMatch(/node3: the database has (\d+ KiB|\d\.\d MiB), and the member stays stopped/)
-      expect((await onHost('node3', 'pgrep -x etcd || ls /run/systemd/system | grep etcd')).stdout).toBe('')
+      expect(
+        (await onHost('node3', 'pgrep -x etcd || ls /run/systemd/system | grep etcd | grep -v timer.d')).stdout,
+      ).toBe('')
       await expectWrites()
       // As after a boot.
       await hostOutput('node3', 'systemctl start etcd')

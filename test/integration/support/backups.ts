@@ -24,7 +24,7 @@ export async function expectSaved(host: NodeName): Promise<string> {
   return journal
 }
 
-/** The first host would save a backup after a minute, in the middle of a test. */
+/** The first host would save a backup after ten minutes at most, in the middle of a long test. */
 export async function stopTimer(): Promise<void> {
   await hostOutput('node1', 'systemctl stop etcd-backup.timer')
 }

@@ -10,14 +10,19 @@ import { architecture } from '../../lab/releases/versions.ts'
 
 /** Programs that copy files, and an S3 server; or the reason why they are not available. */
 export async function copyPrograms(): Promise<{ folder: string; minio: string } | { reason: string }> {
-  const names = [...programs, ...python].map((name) => `${name}:${architecture}`)
-  const unpacked = await unpackedPackages('copy-programs', names)
+  const unpacked = await copyPackages()
   if ('reason' in unpacked) return unpacked
   const installed = join(cache, 'minio')
   const minio = join(installed, 'bin/minio')
   if (existsSync(minio)) return { ...unpacked, minio }
   const made = await run('micromamba', ['create', '-y', '-p', installed, '-c', 'conda-forge', 'minio-server'])
   return made.code === 0 ? { ...unpacked, minio } : { reason: `the S3 server minio: ${made.stderr.trim()}` }
+}
+
+/** The directory with the files of the programs that copy. */
+export function copyPackages(): Promise<{ folder: string } | { reason: string }> {
+  const names = [...programs, ...python].map((name) => `${name}:${architecture}`)
+  return unpackedPackages('copy-programs', names)
 }
 
 const programs = ['rclone', 'restic', 'rsync', 'age', 'libpopt0', 'libxxhash0']

@@ -39,6 +39,20 @@ describe('the next wave', () => {
     expect(named(wave)).toEqual(['a user', 'b user', 'a files', 'b files'])
   })
 
+  test('takes optional changes along after a barrier, but only if nothing else is left', () => {
+    const optional = { risk: 'no timer', next: 'up' }
+    const timer: Step<null, Things> = {
+      name: 'timer',
+      next: (...given) =>
+        step('timer')
+          .next(...given)
+          .map((each) => ({ ...each, optional })),
+    }
+    const start = step('start', { barrier: true })
+    expect(named(nextWave([start, timer], null, { a: [] }))).toEqual(['a start', 'a timer'])
+    expect(named(nextWave([start, step('files'), timer], null, { a: [] }))).toEqual(['a start'])
+  })
+
   test('contains no other change if it takes a member down', () => {
     const restart = step('restart', { takesDown: true })
     expect(named(nextWave([restart], null, nothing))).toEqual(['a restart'])

@@ -78,7 +78,11 @@ test('etcdutl is pushed while members start, because no start needs it; etcdctl 
   const waves = allWaves(stage, { ...desired, members }, observed)
   const ofNode1 = waves.map((wave) => wave.filter(({ host }) => host === 'node1').map(({ what }) => what))
   expect(ofNode1[0]).toContain(`push etcd, etcdctl ${of.version}`)
-  expect(ofNode1[1]).toEqual([`push etcdutl ${of.version} as the member starts`, 'start the member'])
+  expect(ofNode1[1]).toEqual([
+    `push etcdutl ${of.version} as the member starts`,
+    'start the member',
+    'install the timers for backups',
+  ])
 })
 
 const settings = { 'heartbeat-interval': '200ms' }
@@ -120,7 +124,9 @@ describe('plan of up', () => {
       ['node1', 'node2', 'node3'],
       ['node1', 'node2', 'node3'],
     ])
-    expect(waves[1]?.map(({ what }) => what)).toEqual(Array.from({ length: 3 }, () => 'start the member'))
+    expect(waves[1]?.map(({ what }) => what)).toEqual(
+      ['start the member', 'install the timers for backups'].flatMap((what) => [what, what, what]),
+    )
     expect(waves.flat().some(({ takesDown }) => takesDown !== undefined)).toBe(false)
     for (const { name } of before.nodes) expect(reached(end, name)?.formed?.token).toBe('t')
   })

@@ -45,7 +45,7 @@ export function withFiles(raw: Raw, cluster: Cluster, hosts: Hosts, agreement: A
   }
 }
 
-function backupOf(cluster: Cluster, hosts: readonly ReachedHost[], agreement: Agreement): Raw | undefined {
+function backupOf(cluster: Cluster, hosts: readonly ReachedHost[], agreement: Agreement): Raw | false | undefined {
   const all = hosts.map((on) => backupOptionsOn(cluster, on))
   const plain = agreement.ofMost(
     'backup',
@@ -53,7 +53,7 @@ function backupOf(cluster: Cluster, hosts: readonly ReachedHost[], agreement: Ag
   )
   const copies = agreement.ofAll(
     'backup.copyWith',
-    all.map((backup) => withoutDefaults({ copyWith: backup?.copyWith, secrets: backup?.secrets })),
+    all.map((backup) => (backup ? withoutDefaults({ copyWith: backup.copyWith, secrets: backup.secrets }) : undefined)),
   )
   return plain && withoutDefaults({ ...plain, ...copies })
 }

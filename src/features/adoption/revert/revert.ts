@@ -1,6 +1,7 @@
 import { refusedError, exitCode, type ExitCode } from '#base/errors.ts'
 import type { DeployError } from '#base/errors.ts'
 import { combineErrors } from '#base/errors.ts'
+import { removeBackupTimer } from '#features/backups/api.ts'
 import { observeMembers } from '#found/observe-members.ts'
 import { narrowed } from '#inventory/find-node.ts'
 import type { Cluster } from '#inventory/model.ts'
@@ -56,7 +57,9 @@ export function revert(names: string, options: ChangeOptions & ConsentOptions): 
         [...on].flatMap((name) => recordOf(name) ?? []),
       )
     if (!(await ask.confirm(`Return ${[...on].join(', ')} to the previous tool?`, '--yes'))) throw notConfirmed()
-    const stages = [stage('the members run as before', [revertMembers])]
+    // Backups that the inventory asks for continue.
+    const timers = cluster.backup?.isDefault === true ? [removeBackupTimer] : []
+    const stages = [stage('the members run as before', [revertMembers, ...timers])]
     const turns = reachedHosts(observed)
       .filter(([name]) => on.has(name))
       .toSorted(([, one], [, other]) => turnOf(one) - turnOf(other))

@@ -4,14 +4,14 @@
 . ../../../host/shell/sync-files.sh
 read_info() { # backup without its ending
   i_time='' i_revision=0 i_keys='' i_hash='' i_compacted='' i_release='' i_cluster='' i_suspect='' i_failed='' i_tested='' i_copied='' i_kept=''
-  i_v2='' i_all_keys='' i_interim=''
+  i_v2='' i_all_keys='' i_interim='' i_default=''
   [ -e "$1.info" ] || return 0
   while IFS='=' read -r field value; do
     case $field in
     time) i_time=$value ;; revision) i_revision=$value ;; keys) i_keys=$value ;; hash) i_hash=$value ;; compacted) i_compacted=$value ;;
     release) i_release=$value ;; cluster) i_cluster=$value ;; suspect) i_suspect=$value ;; failed) i_failed=$value ;;
     tested) i_tested=$value ;; copied) i_copied=$value ;; kept_until) i_kept=$value ;; v2) i_v2=$value ;;
-    all_keys) i_all_keys=$value ;; interim) i_interim=$value ;;
+    all_keys) i_all_keys=$value ;; interim) i_interim=$value ;; default) i_default=$value ;;
     esac
   done <"$1.info"
   # Without a hash, the test of an earlier release may have compared no keys.

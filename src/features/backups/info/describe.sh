@@ -3,4 +3,5 @@
 # shellcheck disable=SC2154 # job.sh sets the variables
 printf '%s\n' "time=$time" "host=$node" "from=${from#*=}" "revision=$revision" "keys=$keys" "size=$size" "sha256=$sum" "hash=$hash" \
     "compacted=$compacted" "cluster=$cluster" "member=$source" "release=$release" "compared=$compared" "uncompared=$uncompared" \
-    "alarm=$alarm" "suspect=$suspect" "v2=$v2" ${restore:+"restore=$restore"} >"$folder/$new.info"
+    "alarm=$alarm" "suspect=$suspect" "v2=$v2" ${restore:+"restore=$restore"} ${differs:+"differs=$differs"} \
+    ${is_default:+default=yes} >"$folder/$new.info"

@@ -1,31 +1,30 @@
-# Arguments: the timers, the names of the secrets, then the directories to create, the last of which is for the secrets.
+# Arguments: the timers, the names of the secrets, the unit of a member that has just formed its cluster or nothing, then the directories
+# of the job, of the backups and of the secrets.
 # The link that enables a timer is created last. If a run is killed before, the next one sees that it is missing, and starts the timers.
 
-timers=$1 secrets=$2; shift 2
-for timer in $timers; do rm -f -- "/etc/systemd/system/timers.target.wants/$timer"; done
+# shellcheck disable=SC2086 # One timer a word
+. ./first-run.sh
+timers=$1 secrets=$2 new_member=$3; shift 3
+wants=/etc/systemd/system/timers.target.wants
+for timer in $timers; do [ ! -L "$wants/$timer" ] || rm -f -- "$wants/$timer"; done
+for program in df ionice nice od timeout; do
+  command -v "$program" >/dev/null || { echo "the backups need the program $program" >&2; exit 1; }
+done
 # shellcheck disable=SC2174 # Parents may be readable
-for folder do mkdir -p -m 700 -- "$folder"; done
-for file in "$folder"/*; do
-  case " $secrets " in *" ${file##*/} "*) ;; *) rm -f -- "$file" ;; esac
+mkdir -p -m 700 -- "$@"
+[ -w "$2" ] || { echo "$2 is read-only" >&2; exit 1; }
+for file in "$3"/*; do
+  case " $secrets " in *" ${file##*/} "*) ;; *) [ ! -e "$file" ] || rm -f -- "$file" ;; esac
 done
 install_files
 
-# The timers count from the boot, which is long ago, so all hosts would run at once. Until the next boot, a drop-in counts from now instead.
-# systemd begins OnActiveSec again at each daemon-reload (systemd/systemd#16186), so that only serves to read systemd's clock.
-setting() { sed -n "s/^$2=\([0-9]*\)s$/\1/p" "/etc/systemd/system/$1"; }
-seconds_of() { microseconds=$(systemctl show "$@"); echo $((${microseconds#*=} / 1000000)); }
-first_run() ( # timer, key, seconds to add
-  umask 022
-  mkdir -p "/run/systemd/system/$1.d"
-  printf '%s\n' '[Timer]' 'OnStartupSec=' "$2=$(($(setting "$1" OnStartupSec) + $3))s" "OnUnitActiveSec=$(setting "$1" OnUnitActiveSec)s" \
-    >"/run/systemd/system/$1.d/first-run.conf"
-)
-for timer in $timers; do first_run "$timer" OnActiveSec 0; done
-systemctl daemon-reload
-# shellcheck disable=SC2086 # One timer a word
-systemctl restart $timers
-since_boot=$(($(seconds_of "$timer" -p ActiveEnterTimestampMonotonic) - $(seconds_of -p UserspaceTimestampMonotonic)))
-for timer in $timers; do first_run "$timer" OnStartupSec "$since_boot"; done
+# systemd finds new units without a reload, which would slow down the first `up`. The start of the member tells systemd's clock.
+if [ "$new_member" ]; then
+  since_boot=$(seconds_to_start_of "$new_member") units=''
+  for timer in $timers; do first_run "$timer" OnStartupSec "$since_boot"; units="$units /etc/systemd/system/$timer"; done
+  # After `systemctl enable --no-reload`, newer releases of systemd report that every unit needs a reload.
+  if [ "$since_boot" -ge 0 ] && systemctl restart $timers 2>/dev/null && ln -sf -t "$wants" -- $units 2>/dev/null; then exit 0; fi
+fi
+count_from_now $timers
 # This also reloads the drop-ins.
-# shellcheck disable=SC2086
 systemctl enable --quiet $timers

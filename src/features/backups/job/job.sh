@@ -28,14 +28,15 @@ verify() { # file
   [ "$revision" ] || fail "the snapshot cannot be read: $(error_in "$answer")"
 }
 
-# Sets `suspect` to the reason why the data may be damaged, and `verdict` to the result of all comparisons in words.
+# Sets `suspect` to the reason why the data may be damaged, `differs` to the members with other data than the rest, and `verdict` to the result of all comparisons in words.
 judge() {
   compare
   alarm='' suspect=''
   if ! call "$from" 10 alarm list; then alarm=unknown; else case $answer in *CORRUPT*) alarm=CORRUPT ;; esac; fi
   if [ "$compared" ]; then
+    differs=${differing:-$differs}
     [ -z "$differing" ] || echo "the data of $differing differs from that of $source and $compared; to check it: etcd-deploy status --deep" >&2
-  elif [ "$differing" ]; then suspect="the data of $source differs from that of $differing"
+  elif [ "$differing" ]; then suspect="the data of $source differs from that of $differing" differs=$source
   elif [ "$alarm" = CORRUPT ]; then suspect='it was saved during the alarm CORRUPT, and no second member confirms its data'
   fi
   verdict=${compared:+; same data as $compared}${uncompared:+; not compared: $uncompared}${suspect:+; suspect: $suspect}
@@ -49,6 +50,7 @@ save() {
   [ "$folder" = "$directory/$cluster_id" ] || { folder=$directory/$cluster_id; tidy; }
   mkdir -p "$folder"
   make_room "$folder" "$kib"
+  leave_fifth "$kib"
   [ ! -e "$folder/$(date -u +%Y-%m-%dT%H-%M-%SZ)-$node.db" ] || sleep 1
   read_clock
   time=$(date -u +%Y-%m-%dT%H-%M-%SZ) new=$time-$node
@@ -76,6 +78,7 @@ save() {
   remove_old "$folder"
   sync_files "$folder"
   protect_member "$kib"
+  leave_fifth 0
 }
 
 # After a boot, the member may still load its data or lack a quorum, and the next run is a whole interval later. Only a run of the timer waits.
@@ -96,7 +99,7 @@ finish() {
   write_metrics "$folder"
 }
 
-folder='' part='' copying='' restore=''
+folder='' part='' copying='' restore='' differs=''
 # start-job.sh leaves this file for the first backup of a restored cluster.
 if [ -f "${HOME:-}/restore" ]; then read -r restore <"$HOME/restore" || :; rm -f "$HOME/restore"; fi
 trap finish EXIT

@@ -1,6 +1,9 @@
 import { goDuration } from '#base/duration.ts'
+import { layoutOf } from '#deployed/layout.ts'
+import { backupsOffLine } from '#deployed/member-env.ts'
 import type { BackupOptions } from '#inventory/define.ts'
 import type { Cluster } from '#inventory/model.ts'
+import { defaultBackupDirectory } from '#inventory/rules/backup.ts'
 import type { ReachedHost } from '#observe/state.ts'
 import { jobLayoutOf } from './layout.ts'
 
@@ -8,7 +11,8 @@ import { jobLayoutOf } from './layout.ts'
  * Returns the `backup` of the inventory that has led to the files of this host: the reverse of texts.ts. Each secret
  * gets a file in the directory `secrets`, as the host does not know its source.
  */
-export function backupOptionsOn(cluster: Cluster, { files }: ReachedHost): BackupOptions | undefined {
+export function backupOptionsOn(cluster: Cluster, { files }: ReachedHost): BackupOptions | false | undefined {
+  if (files.get(layoutOf(cluster).env)?.text?.includes(backupsOffLine) === true) return false
   const at = jobLayoutOf(cluster)
   const interval = (timer: string): string | undefined => {
     const seconds = Number(/^OnUnitActiveSec=(\d{1,9})s$/m.exec(files.get(timer)?.text ?? '')?.[1])
@@ -18,6 +22,7 @@ export function backupOptionsOn(cluster: Cluster, { files }: ReachedHost): Backu
   const text = files.get(at.settings)?.text
   if (every === undefined || text === undefined) return undefined
   const value = (name: string): string => new RegExp(`^${name}='([^'\\n]*)'$`, 'm').exec(text)?.[1] ?? ''
+  if (value('is_default') !== '') return undefined
   const keep = {
     last: Number(value('keep_last')),
     daily: Number(value('keep_daily')),
@@ -30,8 +35,8 @@ export function backupOptionsOn(cluster: Cluster, { files }: ReachedHost): Backu
     every,
     ...(Object.values(keep).join() !== '8,14,8' && { keep }),
     ...(journal !== undefined && { journal }),
-    ...(test !== undefined && { test }),
-    ...(directory !== `/var/backups/${cluster.service.name}` && { directory }),
+    ...(test !== undefined && test !== '7d' && { test }),
+    ...(directory !== defaultBackupDirectory(cluster.service.name) && { directory }),
     ...(metricsDirectory !== '/var/lib/prometheus/node-exporter' && { metricsDirectory }),
     ...(command !== undefined && { copyWith: wordsOf(command, at.secrets) }),
     ...(secrets.length > 0 && {

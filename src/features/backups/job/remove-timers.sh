@@ -1,6 +1,6 @@
-# Arguments: the timers, the directories to remove, then the files.
+# Arguments: the timers, the directories to remove, those to remove if they are empty, then the files.
 
-timers=$1 folders=$2; shift 2
+timers=$1 folders=$2 if_empty=$3; shift 3
 for timer in $timers; do
   # This fails for a timer that an interrupted run has removed already.
   answer=$(systemctl disable --now "$timer" 2>&1) || ! systemctl is-active --quiet "$timer" || { echo "$answer" >&2; exit 1; }
@@ -12,4 +12,6 @@ done
 rm -f -- "$@"
 # shellcheck disable=SC2086
 [ -z "$folders" ] || rm -rf -- $folders
+# shellcheck disable=SC2086
+[ -z "$if_empty" ] || rmdir -- $if_empty 2>/dev/null || :
 systemctl daemon-reload

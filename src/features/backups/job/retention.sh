@@ -57,7 +57,7 @@ mark_drop() { # directory of one cluster
 
 # Lists the backups that may be given up for space: suspect and interim ones, then the oldest, then those that are tested or held. Of each cluster ID, the
 # newest good one and the newest one before a drop of keys always stay.
-expendable() {
+expendable() { # `spare-tested` leaves out the last tested one
   for of_cluster in "$directory"/*; do
     # Right after a restore, the user may still need any backup of the earlier cluster.
     [ -z "${restore:-}" ] || [ "$of_cluster" = "$folder" ] || continue
@@ -70,15 +70,16 @@ expendable() {
       if ! is_good || is_interim; then rank=0
       elif [ "$i_kept" ] && is_future "$i_kept"; then rank=2; [ "$held" ] || { held=yes; continue; }
       elif [ "$each" = "$tested" ]; then rank=2; fi
+      [ "${1:-}$each" != "spare-tested$tested" ] || [ "$of_cluster" != "$folder" ] || continue
       if [ "$each" != "${newest:=$each}" ] && [ "${i_cluster:-$owner}" = "$cluster" ]; then echo "$rank $each $of_cluster/$each"; fi
     done
   done | sort | cut -d ' ' -f 3
 }
-give_up_until() { # KiB that must be free
+give_up_until() { # KiB that must be free, argument of `expendable`
   [ "$(free_in "$directory")" -lt "$1" ] || return 0
   # Some file systems report freed space late, so count it here.
   lacking=$(($1 - $(free_in "$directory")))
-  for each in $(expendable); do
+  for each in $(expendable "${2:-}"); do
     [ "$lacking" -gt 0 ] || break
     lacking=$((lacking - $(stat -c %s "$each.db") / 1024 - $(journal_kib "${each%/*}")))
     remove "$each" ': the disk is too small for all backups'
@@ -89,6 +90,10 @@ give_up_until() { # KiB that must be free
 protect_member() { # size of the database in KiB
   if shares_disk "$directory"; then give_up_until "$(reserve_in "$directory" "$1")"; fi
 }
+# Other programs may use the same file system. This is no reason to refuse a backup, or to lose the only record of the last test.
+leave_fifth() { # KiB that a new backup will take
+  give_up_until $(($(fifth_of "$directory") + $1)) spare-tested
+}
 
 # Gives up nothing unless that makes enough room. The new backup may borrow the space of the one that it will replace.
 make_room() { # directory of one cluster, size of the database in KiB
@@ -96,7 +101,7 @@ make_room() { # directory of one cluster, size of the database in KiB
   reserve=$(reserve_in "$directory" "$2") available=$(free_in "$directory")
   needed=$((reserve + $2)) possible=$available
   [ "$available" -lt "$needed" ] || return 0
-  for each in $(expendable); do possible=$((possible + $(stat -c %s "$each.db") / 1024)); done
+  for each in $(expendable ''); do possible=$((possible + $(stat -c %s "$each.db") / 1024)); done
   possible=$((possible + $(journal_kib "$1")))
   replaced=$(newest_good "$1") borrowed=0 why=''
   if shares_disk "$directory"; then
@@ -117,5 +122,5 @@ make_room() { # directory of one cluster, size of the database in KiB
 remove_incomplete() { # directory of one cluster
   rm -f "$1"/.*.part
   for info in "$1"/*.info; do [ -e "${info%.info}.db" ] || rm -f "$info"; done
-  find "$directory" -mindepth 2 -maxdepth 2 \( -name '.*.part' -o -name '.test.*' -o -name '.copy.*' \) -mmin +1500 -exec rm -rf {} +
+  find "$directory" -mindepth 2 -maxdepth 2 \( -name '.*.part' -o -name '.test.*' -o -name '.copy.*' \) -mmin +1500 -exec rm -rf {} + || :
 }

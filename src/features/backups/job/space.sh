@@ -2,6 +2,8 @@
 
 # shellcheck disable=SC2154 # The scripts that source this set the variables
 free_in() { df -Pk "$1" | { read -r _; read -r _ _ _ free _; echo "$free"; }; }
+# A kubelet evicts Pods when about 15 % are free.
+fifth_of() { df -Pk "$1" | { read -r _; read -r _ total _; echo $((total / 5)); }; }
 database_size() { if [ -e "$data/member/snap/db" ]; then echo $(($(stat -c %s "$data/member/snap/db") / 1024)); else echo 0; fi; }
 shares_disk() { # directory
   for of_member in "$data" "$wal"; do

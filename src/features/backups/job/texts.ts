@@ -60,6 +60,7 @@ export function backupSettings(cluster: HostCluster, node: Node): string {
     copies: backup.copyWith === undefined ? '' : 'yes',
     // The script ignores this line. It makes the file change when a secret is removed, so that the step detects that.
     secrets: Object.keys(backup.secrets).join(' '),
+    ...(backup.isDefault && { is_default: 'yes' }),
     ...(cluster.state && { shared_state: sharedStatePath(cluster) }),
     ...(backup.journalS !== undefined && {
       journal_every: String(backup.journalS),
@@ -192,11 +193,16 @@ SystemCallArchitectures=native
 }
 
 export function backupTimer(cluster: Cluster, node: Node): string {
-  return timerText(cluster, node, { what: 'backup', firstS: 60, everyS: cluster.backup?.everyS ?? 0 })
+  const { everyS = 0 } = cluster.backup ?? {}
+  // A new cluster has no data worth saving in its first minute.
+  return timerText(cluster, node, { what: 'backup', firstS: Math.min(600, Math.floor(everyS / 10)), everyS })
 }
 
 export function testTimer(cluster: Cluster, node: Node): string {
-  return timerText(cluster, node, { what: 'test of a backup', firstS: 3600, everyS: cluster.backup?.testS ?? 0 })
+  const { everyS = 0, testS = 0 } = cluster.backup ?? {}
+  // A host can test only after its first backup.
+  const waitS = Math.max(0, turnS(cluster, node.name, everyS) - turnS(cluster, node.name, testS))
+  return timerText(cluster, node, { what: 'test of a backup', firstS: 3600 + waitS, everyS: testS })
 }
 
 /**

@@ -1,5 +1,6 @@
 import { suggest } from '#base/suggest.ts'
 import { listingOf, readBackupHosts, type BackupHost } from '#features/past/api.ts'
+import type { ObserveContext } from '#observe/hosts.ts'
 import { unixSeconds, type Sample, type StatusSection } from '#session/status-section.ts'
 import type { Colors } from '#ui/colors.ts'
 import { markedLine } from '#ui/marked-line.ts'
@@ -10,14 +11,17 @@ import { backupWarnings } from './warnings.ts'
 interface Json {
   backups: BackupsStatus | null
   backupsUnread?: string[]
+  backupsOff?: true
 }
 
 export const backupsSection: StatusSection<Json, BackupHost[] | undefined> = {
-  read: async (context) => context.cluster.backup && readBackupHosts(context),
+  readEarly: read,
+  read,
   evaluate(facts, hosts = []) {
     const { backups, unread } = listingOf(hosts)
     const json = {
       backups: unread.length === hosts.length ? null : backupsStatus(facts, backups),
+      ...(facts.cluster.noBackup === 'off' && { backupsOff: true as const }),
       ...(unread.length > 0 && { backupsUnread: unread.map(({ host }) => host) }),
     }
     return { json, warnings: backupWarnings(facts, hosts) }
@@ -46,7 +50,12 @@ export const backupsSection: StatusSection<Json, BackupHost[] | undefined> = {
   ],
 }
 
-function summary({ backups, backupsUnread }: Json): string | undefined {
+async function read(context: ObserveContext): Promise<BackupHost[] | undefined> {
+  return context.cluster.backup && readBackupHosts(context)
+}
+
+function summary({ backups, backupsUnread, backupsOff }: Json): string | undefined {
+  if (backupsOff === true) return 'no backups, as the inventory says backup: false'
   const { newest = null, tested = null } = backups ?? {}
   const unknown = backupsUnread && `the backups on ${backupsUnread.join(', ')} are unknown`
   if (backups === null) return unknown

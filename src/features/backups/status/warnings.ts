@@ -1,13 +1,14 @@
 import { warningOf } from '#base/errors.ts'
-import { suggest, words } from '#base/suggest.ts'
+import { suggest } from '#base/suggest.ts'
 import { warningOn, type Problem } from '#engine/problem.ts'
 import { listingWarnings, newestFirst, type BackupHost, type ListedHost } from '#features/past/api.ts'
 import type { Backup } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { reachedHosts } from '#observe/state.ts'
-import type { StatusFacts, StatusWarning } from '#session/status-section.ts'
+import { reached, reachedHosts } from '#observe/state.ts'
+import type { Severity, StatusFacts, StatusWarning } from '#session/status-section.ts'
 import { bytesText } from '#ui/units.ts'
 import { jobLayoutOf } from '../job/layout.ts'
+import { backupObstacles } from '../obstacles.ts'
 import { lowSpaceProblems } from '../stored/backup-space.ts'
 
 /** The problems of the backups on each host, and of the disks that they may share with the data. */
@@ -15,25 +16,61 @@ export function backupWarnings(facts: StatusFacts, backupHosts: readonly BackupH
   const { cluster, clusterId } = facts
   const { backup, service } = cluster
   const listed = backupHosts.filter((host) => 'backups' in host)
-  const each = (check: (backup: Backup, host: ListedHost) => Problem[]): Problem[] =>
-    backup === undefined ? [] : listed.flatMap((host) => check(backup, host))
-  const urgent = [
-    ...listingWarnings(backupHosts.filter((host) => 'notListed' in host)),
-    ...each(lowSpaceProblems),
-    ...each((desired, host) => unusable(desired, host, clusterId)),
-    ...fullDisks(facts, listed),
-    ...missingSecrets(facts),
-  ]
-  // One failed run is no emergency: the next one may succeed before the newest backup is too old.
-  const others = [
-    ...listingWarnings(listed),
-    ...each(futureDates),
-    ...listed.flatMap((host) => failedRuns(service.name, host)),
-  ]
+  // Before `up` or `adopt` has installed the job, neither the space nor a unit with its name says anything about it.
+  const withJob = listed.filter(({ host }) => reached(facts.observed, host)?.files.has(jobLayoutOf(cluster).settings))
+  const each = (check: (backup: Backup, host: ListedHost) => Problem[], hosts = listed): Problem[] =>
+    backup === undefined ? [] : hosts.flatMap((host) => check(backup, host))
+  const good = listed
+    .flatMap(({ backups }) => backups)
+    .filter((one) => one.suspect === null && (clusterId === undefined || one.clusterId === clusterId))
+  const failed = (job: Job): Problem[] => withJob.flatMap((host) => failedRun(service.name, job, host))
   return [
-    ...urgent.map(({ error }) => ({ ...warningOf(error), severity: 'attention' as const })),
-    ...others.map(({ error }) => ({ ...warningOf(error), severity: 'note' as const })),
+    ...rated('error', differingMembers(facts, listed)),
+    ...backupObstacles(cluster, facts.observed).map((obstacle) => ({ ...obstacle, severity: 'attention' as const })),
+    ...rated('attention', [
+      ...listingWarnings(backupHosts.filter((host) => 'notListed' in host)),
+      ...each(lowSpaceProblems, withJob),
+      ...each((desired, host) => unusable(desired, host, clusterId)),
+      ...fullDisks(facts, withJob),
+      ...missingSecrets(facts),
+    ]),
+    // A job that has worked may succeed again before its last result is too old, which needs attention by itself.
+    ...rated(good.length > 0 ? 'note' : 'attention', failed('backup')),
+    ...rated(good.some(({ tested }) => tested !== null) ? 'note' : 'attention', failed('test')),
+    // These files do not count as recent backups, so they cannot hide that one is missing.
+    ...rated('note', [...listingWarnings(listed), ...each(futureDates)]),
   ]
+}
+
+function rated(severity: Severity, problems: readonly Problem[]): StatusWarning[] {
+  return problems.map(({ error }) => ({ ...warningOf(error), severity }))
+}
+
+/** The last run of each host counts, unless the member was replaced since, or a later backup has confirmed its data. */
+function differingMembers({ cluster, clusterId, observed }: StatusFacts, listed: readonly ListedHost[]): Problem[] {
+  const latestFirst = listed
+    .flatMap(({ backups }) => backups)
+    .filter((backup) => backup.clusterId === clusterId && !backup.isFutureDated)
+    .toSorted((one, other) => Date.parse(other.time) - Date.parse(one.time))
+  const lastRuns = listed.flatMap(({ host }) => latestFirst.find((backup) => backup.host === host) ?? [])
+  return cluster.nodes.flatMap(({ name }) => {
+    const proof = latestFirst.find((backup) => lastRuns.includes(backup) && backup.differingMembers?.includes(name))
+    if (proof === undefined) return []
+    const isLater = (time = ''): boolean => Date.parse(time) > Date.parse(proof.time)
+    const isConfirmed = latestFirst.some(
+      ({ time, member, comparedWith }) =>
+        isLater(time) && comparedWith !== null && [member, comparedWith].includes(name),
+    )
+    if (isConfirmed || isLater(reached(observed, name)?.formed?.formedAt)) return []
+    return warningOn(name, {
+      code: 'backup-found-difference',
+      message: `its data differs from that of other members, as the backup ${proof.name} has found`,
+      next: [
+        `find the damaged member, and how to repair it: ${suggest`status --deep`}`,
+        `after the repair, compare them again: ${suggest`backup now --on ${proof.host}`}`,
+      ],
+    })
+  })
 }
 
 function unusable({ copyWith }: Backup, { host, backups }: ListedHost, clusterId: string | undefined): Problem[] {
@@ -106,21 +143,15 @@ function futureDates({ directory }: Backup, { host, backups }: ListedHost): Prob
   ]
 }
 
-function failedRuns(service: string, { host, failed }: ListedHost): Problem[] {
-  const runs = [
-    { what: 'backup', cause: failed.backup, again: words`backup now --on ${host}` },
-    {
-      what: 'restore test',
-      cause: failed.test,
-      again: words`exec --sudo --on ${host} -- systemctl start ${service}-backup-test`,
-    },
-  ]
-  return runs.flatMap(({ what, cause, again }) =>
-    cause === undefined
-      ? []
-      : warningOn(host, {
-          message: `its last ${what} has failed: ${cause}`,
-          next: `to try again: ${suggest`${again}`}`,
-        }),
-  )
+type Job = keyof ListedHost['failed']
+
+function failedRun(service: string, job: Job, { host, failed }: ListedHost): Problem[] {
+  const cause = failed[job]
+  if (cause === undefined) return []
+  const again =
+    job === 'backup'
+      ? suggest`backup now --on ${host}`
+      : suggest`exec --sudo --on ${host} -- systemctl start ${service}-backup-test`
+  const what = job === 'backup' ? 'backup' : 'restore test'
+  return [warningOn(host, { message: `its last ${what} has failed: ${cause}`, next: `to try again: ${again}` })]
 }

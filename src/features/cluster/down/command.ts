@@ -4,8 +4,10 @@ import { isObservedStopped, mayStillBeMember, membersByCertificate } from '#desi
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
+import { deleteDefaultBackups, findDefaultBackups, type PurgedBackups } from '#features/backups/api.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { dataFolders } from '#inventory/paths/data-folders.ts'
+import { readClients } from '#observe/clients/read.ts'
 import { setAsideAt } from '#observe/data/archived-data.ts'
 import { highestRevision } from '#observe/data/highest-revision.ts'
 import { warnOfV2Keys, v2KeysOf, v2Sentence } from '#observe/data/v2-keys.ts'
@@ -28,11 +30,14 @@ import {
   unlistedMembers,
   type UnlistedMember,
 } from '#preflight/members/unlisted.ts'
+import { addressesHit } from '#session/clients/cut.ts'
+import { clientsText } from '#session/clients/text.ts'
 import { confirmedOr, notConfirmed } from '#session/confirm.ts'
 import { observeEnded } from '#session/forget-ended.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { applyStages } from '#session/stages/apply.ts'
+import { countText } from '#ui/units.ts'
 import { lacksBinaries } from './lacks-binaries.ts'
 import { downProvider } from './provider.ts'
 
@@ -61,12 +66,14 @@ export function down(options: DownOptions): Promise<ExitCode> {
     refuse(session, checkAddresses(cluster, before, without), 'nothing was changed')
     await confirmUnlisted(session, before, without)
     warnOfV2Keys(session, before)
-    await confirmed(session, purge, recorded, before)
+    const purged = purge ? await preparePurge(session, before) : undefined
+    await confirmed(session, purged, recorded, before)
     const keepsBinaries = !purge && (await lacksBinaries(session, before))
     const { default: playbook } = await import('../../../../playbooks/down.ts')
     const { stages } = playbook({ purge })
     const provider = downProvider(cluster, { without, clusterId, keepsBinaries })
     const { observed } = await applyStages({ ...session, on: undefined }, { stages, provider }, { allowDowntime: true })
+    if (purged !== undefined) await deleteDefaultBackups(session, observed, purged)
     for (const { hosts, folders } of setAsideAt(cluster, observed))
       emit({ type: 'note', message: `${hosts.join(', ')}: the data is kept in ${folders.join(' and ')}` })
     if (recorded !== undefined) await session.state.record.remove()
@@ -131,9 +138,29 @@ async function confirmUnlisted(
   )
 }
 
+/** Names the clients whose data `--purge` deletes, and returns the backups that it deletes. */
+async function preparePurge(session: Session, observed: ObservedState): Promise<PurgedBackups> {
+  const { cluster, emit } = session
+  const running = reachedHosts(observed).flatMap(([host, on]) => (on.process === undefined ? [] : [host]))
+  const [reading, purged] = await Promise.all([
+    running.length === 0 ? undefined : readClients(session),
+    findDefaultBackups(session, observed),
+  ])
+  const connections = reading?.connections ?? []
+  if (connections.length > 0)
+    emit({
+      type: 'warning',
+      code: 'client-at-risk',
+      message: `--purge deletes the data of clients that are connected now: ${clientsText(cluster, addressesHit(connections), connections)}`,
+    })
+  const unread = running.filter((host) => reading?.unread.connections.includes(host))
+  if (unread.length > 0) emit({ type: 'warning', message: `the clients of ${unread.join(', ')} are unknown` })
+  return purged
+}
+
 async function confirmed(
   { cluster, ask }: Session,
-  purge: boolean,
+  purged: PurgedBackups | undefined,
   recorded: OperationRecord | undefined,
   observed: ObservedState,
 ): Promise<void> {
@@ -142,8 +169,10 @@ async function confirmed(
     cluster,
     cluster.nodes.map(({ name }) => name),
   )
-  const fate = purge
-    ? `It DELETES all data in ${folders.all.join(' and ')}, including older data that was renamed.`
+  const count = purged?.backups.length ?? 0
+  const backups = count === 0 ? '' : ` It also DELETES ${countText(count, 'backup')}, listed above.`
+  const fate = purged
+    ? `It DELETES all data in ${folders.all.join(' and ')}, including older data that was renamed.${backups}`
     : `Its data is renamed and kept in ${folders.data.join(' and ')}.`
   const also = recorded === undefined ? '' : ` This also cancels the unfinished operation ${recorded.name}.`
   const v2 = v2Sentence(v2KeysOf(observed))

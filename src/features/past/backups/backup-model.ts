@@ -31,6 +31,8 @@ export interface BackupJson {
   drop: KeyDrop | null
   /** True if the cluster had keys of the v2 API, which no backup contains. */
   lacksV2Keys: boolean
+  /** Present if the job has found members whose data differs from that of the others. */
+  differingMembers?: string[]
   /** Present if a restore has saved it as the first backup of its new cluster. */
   restore?: {
     request: RestoreRequest
@@ -74,6 +76,8 @@ export interface ListedHost {
 
 export interface BackupDisk {
   freeBytes: number
+  /** The size of the file system. */
+  totalBytes?: number
   /** The free space that the job leaves. */
   reserveBytes: number
   /** The size of the database of the member, and so of the next backup. */

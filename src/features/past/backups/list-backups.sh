@@ -8,14 +8,18 @@ directory=$1 data=$2 wal=$3 service=$4
 
 disk=$(existing_part "$directory") data_size=$(database_size)
 [ -e "$data" ] || data=$(existing_part "$data")
-printf '%s\n' "free=$(free_in "$disk")" "database=$data_size" "reserve=$(reserve_in "$disk" "$data_size")"
+df -Pk "$disk" | { read -r _; read -r _ total _ free _; printf '%s\n' "free=$free" "total=$total"; } || :
+printf '%s\n' "database=$data_size" "reserve=$(reserve_in "$disk" "$data_size")"
 if shares_disk "$disk"; then echo shared=yes; fi
 for journal in "$directory"/*/journal; do
   [ ! -d "$journal" ] || journal_size=$((${journal_size:-0} + $(du -sk "$journal" 2>/dev/null | cut -f 1) + 0))
 done
 [ -z "${journal_size:-}" ] || echo "journal=$journal_size"
+# shellcheck disable=SC2046 # One state a word
+set -- $(systemctl is-failed "$service-backup.service" "$service-backup-test.service" 2>/dev/null || :) '' ''
 for unit in backup backup-test; do
-  [ "$(systemctl show "$service-$unit.service" -p ActiveState)" = ActiveState=failed ] || continue
+  state=$1; shift
+  [ "$state" = failed ] || continue
   cause=$(journalctl -u "$service-$unit.service" -n 8 --no-pager -o cat | sed -n 's/^\(backup failed\|test failed\|cannot test\): //p' | tail -n 1)
   echo "$unit=${cause:-see its journal}"
 done

@@ -58,6 +58,7 @@ export function backupOf(cluster: Cluster | undefined, described: Described, now
   const [copied, left] = [facts.time('copied'), facts.number('dropped_to')]
   const alarm = facts.matching('alarm', /^(CORRUPT|unknown)$/)
   const restore = /^(latest|no-journal|other)(?: (\S+))?$/.exec(facts.sentence('restore') ?? '')
+  const differing = (facts.sentence('differs') ?? '').split(', ').filter((member) => memberPattern.test(member))
   return {
     name,
     host,
@@ -82,17 +83,19 @@ export function backupOf(cluster: Cluster | undefined, described: Described, now
     drop:
       left === null ? null : { keys: left, time: facts.time('dropped') ?? time, keptUntil: facts.time('kept_until') },
     lacksV2Keys: facts.has('v2'),
+    ...(differing.length > 0 && { differingMembers: differing }),
     ...(restore && { restore: { request: restore[1] as RestoreRequest, sourceTime: timeOf(restore[2] ?? '') } }),
   }
 }
 
 function diskOf(facts: Fields): BackupDisk | undefined {
-  const [free, reserve, database, journal] = ['free', 'reserve', 'database', 'journal'].map(
+  const [free, reserve, database, journal, total] = ['free', 'reserve', 'database', 'journal', 'total'].map(
     (field) => facts.number(field) ?? undefined,
   )
   if (free === undefined || reserve === undefined || database === undefined) return undefined
   return {
     freeBytes: 1024 * free,
+    ...(total !== undefined && { totalBytes: 1024 * total }),
     reserveBytes: 1024 * reserve,
     databaseBytes: 1024 * database,
     isShared: facts.has('shared'),

@@ -40,7 +40,8 @@ export async function readBackups(session: Warning): Promise<BackupJson[]> {
 
 /** An argument that is no file may be the name of a backup, but only if the cluster has backups. */
 export function refuseMissingFile({ backup }: Cluster, name: string): void {
-  if (backup === undefined && !beginsWithTime(name)) throw usageError(`there is no file ${name}`, 'check the path')
+  if (name.includes('/') || (backup === undefined && !beginsWithTime(name)))
+    throw usageError(`there is no file ${name}`, 'check the path')
 }
 
 export async function findBackup(session: Warning, name: string): Promise<BackupJson> {
@@ -48,7 +49,8 @@ export async function findBackup(session: Warning, name: string): Promise<Backup
   const found = backups.find((each) => each.name === name.replace(/\.db$/, ''))
   if (found !== undefined) return found
   refuseUnknown(unread, `a backup ${name}`)
-  throw usageError(`no host has a backup ${name}`, `to see all backups: ${suggest`backup list`}`)
+  const noFile = beginsWithTime(name) ? '' : `there is no file ${name}, and `
+  throw usageError(`${noFile}no host has a backup ${name}`, `to see all backups: ${suggest`backup list`}`)
 }
 
 /** Call this before an error says that no host has `what`. */
@@ -116,9 +118,14 @@ export function pathOf(cluster: Cluster, { clusterId, name }: Pick<BackupJson, '
   return `${neededBackup(cluster).directory}/${clusterId}/${name}.db`
 }
 
-export function neededBackup({ backup, file }: Cluster): NonNullable<Cluster['backup']> {
+export function neededBackup({ backup, noBackup, file }: Cluster): NonNullable<Cluster['backup']> {
   if (backup !== undefined) return backup
-  throw usageError(`${file} sets no backup`, `add one, then run ${suggest`up`}: backup: { every: '6h' }`)
+  if (typeof noBackup === 'object')
+    throw usageError(
+      `the hosts save no backups: ${noBackup.collision}`,
+      `set backup.directory, then run: ${suggest`up`}`,
+    )
+  throw usageError(`${file} turns backups off`, `remove backup: false, then run: ${suggest`up`}`)
 }
 
 const list = shellFile(import.meta.url, './list-backups.sh')

@@ -109,5 +109,6 @@ function replaceSecrets(inventory: Inventory, replace: (path: string[]) => unkno
   }
   replaceAt(['auth', 'root'], 'password')
   for (const user of Object.keys(inventory.auth?.users ?? {})) replaceAt(['auth', 'users', user], 'password')
-  for (const name of Object.keys(inventory.backup?.secrets ?? {})) replaceAt(['backup', 'secrets'], name)
+  for (const name of Object.keys((inventory.backup === false ? undefined : inventory.backup?.secrets) ?? {}))
+    replaceAt(['backup', 'secrets'], name)
 }

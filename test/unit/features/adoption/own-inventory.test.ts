@@ -65,11 +65,13 @@ test.each<Record<string, unknown>>([
     },
   },
   { backup: { every: '1d' } },
+  { backup: { every: '6h' } },
+  { backup: false },
   {
     backup: {
       every: '90m',
       journal: '1m',
-      test: '7d',
+      test: '3d',
       keep: { last: 2, daily: 3, weekly: 0 },
       directory: '/srv/backups',
       metricsDirectory: '/srv/metrics',

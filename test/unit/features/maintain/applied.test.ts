@@ -44,7 +44,7 @@ test('edits of the inventory are left out, but its logins are used', async () =>
   })
   const { cluster, isRecorded } = await appliedCluster(edited, store)
   expect([isRecorded, describeSame(cluster, clusterOf()), describeSame(cluster, edited)]).toEqual([true, true, false])
-  expect(cluster).not.toHaveProperty('backup')
+  expect(cluster.backup).toMatchObject({ isDefault: true })
   expect(cluster.nodes.map(({ ssh }) => `${ssh.user}@${ssh.host}`)).toEqual([
     'ben@10.0.0.1',
     'ana@10.0.0.2',

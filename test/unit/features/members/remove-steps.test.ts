@@ -80,7 +80,14 @@ const clearing = [
   'node3: rename the data in …',
   'node3: remove service, binaries and settings',
 ]
-const renaming = ['node1: install …', 'node2: install …', 'node1: write …', 'node2: write …']
+const renaming = [
+  ...['node1', 'node2'].flatMap((name) => [
+    `${name}: install …`,
+    `${name}: write …`,
+    `${name}: install the timers for backups`,
+  ]),
+  'node1: save the first backup',
+]
 
 test('removes the member, cleans up its host, and updates the files of the others without a restart', () => {
   const steps = done(observed())

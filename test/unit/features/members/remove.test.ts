@@ -93,11 +93,12 @@ const clearing = ['node3: disable', 'node3: set aside', 'node3: remove files']
 test('removes the member, cleans up its host, and leaves no records', async () => {
   const { code, done, told } = await remove('node3')
   expect(code, told).toBe(0)
-  expect(done.filter((change) => !/write (etcdctl|operation)/.test(change))).toEqual([
+  expect(done.filter((change) => !/write (etcdctl|operation|.*etcd-backup)/.test(change))).toEqual([
     'node1: remove node3',
     ...clearing,
   ])
   expect(done).toContain('node2: write etcdctl')
+  expect(done).toContainEqual(expect.stringMatching(/^node2: write job.sh settings/))
   expect(readFileSync(file, 'utf8')).toBe(two)
   expect(existsSync(recordFile())).toBe(false)
   expect(await pendingCleanups()).toEqual([])

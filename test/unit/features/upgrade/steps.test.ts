@@ -80,7 +80,11 @@ describe('the order of an upgrade', () => {
       ['node2: restart the member with etcd 3.7.5'],
       ['node3: restart the member with etcd 3.7.5'],
       ['node1: restart the member with etcd 3.7.5'],
-      next.nodes.map(({ name }) => `${name}: install /usr/local/bin/etcdctl, /usr/local/bin/etcdutl`),
+      [
+        ...next.nodes.map(({ name }) => `${name}: install /usr/local/bin/etcdctl, /usr/local/bin/etcdutl`),
+        ...next.nodes.map(({ name }) => `${name}: install the timers for backups`),
+        'node1: save the first backup',
+      ],
     ])
   })
 

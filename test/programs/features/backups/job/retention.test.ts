@@ -74,6 +74,15 @@ test.each<[string, Saved[], number[]]>([
   expect(await left(backups, 'folder=$directory/b; give_up_until 9')).toEqual(kept)
 })
 
+// prettier-ignore
+test.each<[string, number, Saved[], number[]]>([
+  ['the oldest', 1, [[1, 3], [2, 2], [3, 1]], [1, 2]],
+  ['never the newest good one', 9, [[1, 3, 'suspect=x'], [2, 2], [3, 1]], [2]],
+  ['never the last tested one', 9, [[1, 3], [2, 2], [3, 1, `tested=${timeAt(1)}`, 'all_keys=compared']], [1, 3]],
+])('gives up %s to leave a fifth free', async (_, kib, backups, kept) => {
+  expect(await left(backups, `fifth_of() { echo ${kib}; }; leave_fifth 0`)).toEqual(kept)
+})
+
 test('the backup after a restore gives up none of the earlier cluster', async () => {
   const backups: Saved[] = [
     [1, 2, 'cluster=test'],

@@ -4,6 +4,7 @@ import { Secret } from '#base/secret.ts'
 import { desiredFeatureFiles } from '#desired/feature-files.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { turnS } from '#inventory/turns.ts'
 import { hostProbe } from '#observe/probe/host.ts'
 import { cluster } from '../../../observe/samples.ts'
 
@@ -35,14 +36,29 @@ test('a host gets the jobs, and plan shows neither scripts nor secrets', () => {
   ])
 })
 
-test('without backup in the inventory, the files are not desired, but still probed for their removal', () => {
-  expect(desired(cluster())).toEqual([])
-  const { text, known } = probed(cluster())
-  expect(text).toEqual(expect.arrayContaining(desired(copying).map(({ path }) => path)))
+test('with backup: false, the files are not desired, but still probed for their removal', () => {
+  const off = cluster({ backup: false })
+  expect(desired(off)).toEqual([])
+  const { hashed, known } = probed(off)
+  expect(hashed).toEqual(expect.arrayContaining(desired(copying).map(({ path }) => path)))
   expect(known).toContain('/etc/systemd/system/timers.target.wants/etcd-backup.timer')
 })
 
 test('only the checksum of a secret leaves the host', () => {
   expect(probed(copying).hashed).toContain(secret)
   expect(probed(copying).text).not.toContain(secret)
+})
+
+test.each([
+  ['no backup', {}, { isDefault: true, everyS: 21_600, testS: 604_800 }],
+  ['only copyWith', { backup: { copyWith: ['cp', '{file}', '/mnt'] } }, { everyS: 21_600, testS: 604_800 }],
+  ['only every', { backup: { every: '1h' } }, { everyS: 3600, testS: 604_800 }],
+])('an inventory with %s saves and tests backups', (_, keys, backup) => {
+  expect(cluster(keys).backup).toMatchObject(backup)
+  expect(cluster(keys).backup?.isDefault).toBe('backup' in keys ? undefined : true)
+})
+
+test('the turns of the hosts are spread over the whole interval', () => {
+  const of = cluster()
+  expect(of.nodes.map(({ name }) => turnS(of, name, 21_600))).toEqual([0, 7200, 14_400])
 })

@@ -28,11 +28,12 @@ function removed(paths: string[], keepsSecrets: boolean): string[] {
 }
 
 test('a restore removes the job, and keeps its secrets', () => {
-  expect(removed([at.job, secret], true)).toEqual([at.cache, at.job])
+  // The directory of the job is removed only if it is empty.
+  expect(removed([at.job, secret], true)).toEqual([at.cache, at.dir, at.job])
   expect(removed([secret], true)).toEqual([])
 })
 
 test('down removes the secrets, also those that an interrupted restore has left', () => {
-  expect(removed([at.job, secret], false)).toContain(at.dir)
-  expect(removed([secret], false)).toContain(at.dir)
+  expect(removed([at.job, secret], false)).toContain(at.secrets)
+  expect(removed([secret], false)).toContain(at.secrets)
 })

@@ -117,9 +117,42 @@ test.each([
   ['a failed copy before a restore', [backup(1, { copyFailed: true, clusterId: 'ab' })], {}, 4, 'could not copy'],
   ['a suspect newest backup', [backup(1, { suspect: 'it differs' }), backup(2)], {}, 4, 'is suspect: it differs'],
   ['a date in the future', [backup(1), backup(-720, { isFutureDated: true })], {}, 0, 'a date in the future'],
+  ['a job that has never worked', [], { failed: { backup: 'no ionice', test: undefined } }, 4, 'has failed: no ionice'],
+  [
+    'a test that has never run',
+    [backup(1, { tested: null })],
+    { failed: { backup: undefined, test: 'full' } },
+    4,
+    'has failed: full',
+  ],
   ['one failed run', [backup(1)], { failed: { backup: 'no answer', test: undefined } }, 0, 'has failed: no answer'],
 ])('warns about %s', (_, backups, parts, exitCode, text) => {
   const status = withBackups(2, backups, copying, parts)
   expect(statusText(status, { colors: noColors, columns: 100 })).toContain(text)
   expect(status.exitCode).toBe(exitCode)
+})
+
+test.each([
+  ['the last backup has found a member that differs', [backup(1, { differingMembers: ['node2'] })], 1],
+  ['only an earlier one has', [backup(1), backup(2, { differingMembers: ['node2'] })], 0],
+  [
+    'another host has confirmed its data since',
+    [backup(1, { host: 'node3', comparedWith: 'node2' }), backup(2, { differingMembers: ['node2'] })],
+    0,
+  ],
+  ['that member has left', [backup(1, { differingMembers: ['node9'] })], 0],
+])('the exit code if %s', (_, backups, exitCode) => {
+  expect(withBackups(1000, backups).exitCode).toBe(exitCode)
+})
+
+test('backup: false is one line, and needs no attention', () => {
+  const status = statusOf(reading({}, { cluster: cluster({ backup: false }) }))
+  expect(status).toMatchObject({ exitCode: 0, backupsOff: true })
+  expect(statusText(status, { colors: noColors, columns: 100 })).toContain('backup: false')
+})
+
+test('paths that leave no place for the default backups stay valid, and need attention', () => {
+  const status = statusOf(reading({}, { cluster: cluster({ paths: { data: '/var/backups/etcd' } }) }))
+  expect(status).toMatchObject({ exitCode: 4, warnings: [{ code: 'backup-not-set-up' }] })
+  expect(status).not.toHaveProperty('backupsOff')
 })

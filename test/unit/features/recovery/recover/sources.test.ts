@@ -17,6 +17,6 @@ test.each([
     clusterId: 'old',
     attempts: [{ clusterId: 'new', survivors: [], onHost: { host: 'node1' } }],
   } as unknown as Search
-  const session = { cluster: cluster(), emit: () => {} } as unknown as Session
+  const session = { cluster: cluster(), connections: new Map(), emit: () => {} } as unknown as Session
   expect((await findSources(session, search)).map(({ name }) => name)).toEqual(sources)
 })
