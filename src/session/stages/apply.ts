@@ -55,6 +55,6 @@ export function applyWaveAndRead<S>(
   wave: Wave<S>,
   probes: Observer['probes'],
   number = 1,
-): Promise<Applied<ObservedState>> {
+): Promise<Applied<S>> {
   return apply({ ...contextOf(session), probes }, wave, number)
 }

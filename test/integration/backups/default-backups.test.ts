@@ -94,9 +94,7 @@ test('backup: false removes the timers; without it, a cluster with data gets a b
 })
 
 test('down --purge names the clients, and deletes the backups except a renamed one', async () => {
-  const [{ name, clusterId }] = (await listedBackups(site)).filter(({ host }) => host === 'node3') as [
-    { name: string; clusterId: string },
-  ]
+  const { name, clusterId } = (await listedBackups(site)).find(({ host }) => host === 'node3')!
   await hostOutput('node3', `cd ${folder}/${clusterId}; for end in db info; do cp ${name}.$end kept.$end; done`)
   await hostOutput(
     'node1',
