@@ -120,12 +120,13 @@ if (!isReleaseRun)
       // Each host needs a server and a peer certificate, and the controller the one of the admin.
       expect(pki).toEqual(['make the CA', 'issue 7 certificates'])
       const starts = waves.findIndex((wave) => wave.some(({ what }) => what === 'start the member'))
-      expect(waves[starts]?.map(({ host, what }) => [host, what])).toEqual(
-        hosts.flatMap((host) => [
+      expect(waves[starts]?.map(({ host, what }) => [host, what])).toEqual([
+        ...hosts.flatMap((host) => [
           [host, `push etcdutl ${site.inventory.version} as the member starts`],
           [host, 'start the member'],
         ]),
-      )
+        ...hosts.map((host) => [host, 'install the timers for backups']),
+      ])
       // The first wave pushes files. The second starts the members, which also records that the cluster exists.
       expect([starts, waves.length]).toEqual([1, 2])
     })

@@ -11,8 +11,10 @@ for program in df ionice nice od timeout; do
   command -v "$program" >/dev/null || { echo "the backups need the program $program" >&2; exit 1; }
 done
 # shellcheck disable=SC2174 # Parents may be readable
-mkdir -p -m 700 -- "$@"
+[ -d "$2" ] || mkdir -p -m 700 -- "$2"
 [ -w "$2" ] || { echo "$2 is read-only" >&2; exit 1; }
+# shellcheck disable=SC2174
+mkdir -p -m 700 -- "$1" "$3"
 for file in "$3"/*; do
   case " $secrets " in *" ${file##*/} "*) ;; *) [ ! -e "$file" ] || rm -f -- "$file" ;; esac
 done

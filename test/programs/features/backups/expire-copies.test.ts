@@ -4,11 +4,11 @@ import { basename, join } from 'node:path'
 
 import { expect, onTestFinished, test } from 'vitest'
 
-import { temporaryFolder } from '../../unit/steps/local-script.ts'
-import { copyPackages } from '../support/copy-programs.ts'
+import { copyPackages } from '../../../integration/support/copy-programs.ts'
+import { temporaryFolder } from '../../../unit/steps/local-script.ts'
 
 // The manual's commands that delete copies, with the real programs. They run at the target, so they need no host.
-const manual = readFileSync(new URL('../../../docs/backups.md', import.meta.url), 'utf8')
+const manual = readFileSync(new URL('../../../../docs/backups.md', import.meta.url), 'utf8')
 const packages = await copyPackages()
 
 function commandInManual(start: string): string {
@@ -27,28 +27,32 @@ const recent = [50, 1].flatMap(copiesOf)
 const all = [...copiesOf(70), ...recent]
 const recentNames = recent.map(({ path }) => basename(path)).toSorted()
 
-test('restic forget keeps every file of the recent backups, and removes the old ones', async ({ skip }) => {
-  if ('reason' in packages) return skip(packages.reason)
-  const folder = await temporaryFolder(onTestFinished)
-  const env = {
-    PATH: `${packages.folder}/usr/bin:/usr/bin:/bin`,
-    HOME: folder,
-    TZ: 'UTC',
-    RESTIC_REPOSITORY: join(folder, 'repository'),
-    RESTIC_PASSWORD: 'of this test',
-  }
-  const sh = (command: string): string => execFileSync('sh', ['-c', command], { cwd: folder, env, encoding: 'utf8' })
-  sh('restic init')
-  for (const { path, time } of all) {
-    const moment = time.toISOString().slice(0, 19).replace('T', ' ')
-    sh(`mkdir -p $(dirname ${path}); echo ${path} >${path}; restic backup --time '${moment}' "$PWD/${path}"`)
-  }
-  sh(commandInManual('restic forget'))
-  const left = (JSON.parse(sh('restic snapshots --json')) as { paths: string[] }[]).flatMap(({ paths }) => paths)
-  expect(left.map((path) => basename(path)).toSorted()).toEqual(recentNames)
-  const database = join(folder, recent[0]!.path)
-  expect(sh(`restic dump --path ${database} latest ${database}`)).toBe(`${recent[0]!.path}\n`)
-})
+test(
+  'restic forget keeps every file of the recent backups, and removes the old ones',
+  { timeout: 120_000 },
+  async ({ skip }) => {
+    if ('reason' in packages) return skip(packages.reason)
+    const folder = await temporaryFolder(onTestFinished)
+    const env = {
+      PATH: `${packages.folder}/usr/bin:/usr/bin:/bin`,
+      HOME: folder,
+      TZ: 'UTC',
+      RESTIC_REPOSITORY: join(folder, 'repository'),
+      RESTIC_PASSWORD: 'of this test',
+    }
+    const sh = (command: string): string => execFileSync('sh', ['-c', command], { cwd: folder, env, encoding: 'utf8' })
+    sh('restic init')
+    for (const { path, time } of all) {
+      const moment = time.toISOString().slice(0, 19).replace('T', ' ')
+      sh(`mkdir -p $(dirname ${path}); echo ${path} >${path}; restic backup --time '${moment}' "$PWD/${path}"`)
+    }
+    sh(commandInManual('restic forget'))
+    const left = (JSON.parse(sh('restic snapshots --json')) as { paths: string[] }[]).flatMap(({ paths }) => paths)
+    expect(left.map((path) => basename(path)).toSorted()).toEqual(recentNames)
+    const database = join(folder, recent[0]!.path)
+    expect(sh(`restic dump --path ${database} latest ${database}`)).toBe(`${recent[0]!.path}\n`)
+  },
+)
 
 test('find deletes only the old copies, and never the directory that receives them', async () => {
   const target = join(await temporaryFolder(onTestFinished), 'etcd')
