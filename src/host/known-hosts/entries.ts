@@ -35,8 +35,13 @@ export function knownHostName(host: string, port: number): string {
 
 export function matchesHost(line: KnownHost, name: string): boolean {
   if (line.patterns.startsWith('|')) return matchesHash(line.patterns, name)
+  return matchesPatterns(line.patterns.split(','), name)
+}
+
+/** `name` is in lower case. A pattern that begins with `!` wins against all others. */
+export function matchesPatterns(patterns: readonly string[], name: string): boolean {
   let matched = false
-  for (const pattern of line.patterns.toLowerCase().split(',')) {
+  for (const pattern of patterns.map((each) => each.toLowerCase())) {
     if (!pattern.startsWith('!')) matched ||= matchesPattern(pattern, name)
     else if (matchesPattern(pattern.slice(1), name)) return false
   }

@@ -10,6 +10,7 @@ import { stderrOf, agentOf, keysOf, userOf } from './login-settings.ts'
 import { isPlainWord } from './proxy-command.ts'
 import { refuseUnreadable } from './refuse-unreadable.ts'
 import { expandPath } from './tokens.ts'
+import { refuseIgnoredConfig } from './without-ssh.ts'
 
 /**
  * Adds the settings of the OpenSSH configuration that the inventory does not set. `ssh -G` reads them, because it
@@ -100,9 +101,10 @@ async function askSsh({ config, host, port, user, defaulted }: SshTarget): Promi
     ;({ stdout } = await promisify(execFile)('ssh', words, { timeout: 10_000 }))
   } catch (error) {
     const missing = error instanceof Error && 'code' in error && error.code === 'ENOENT'
-    // The default configuration is optional, so OpenSSH need not be installed
-    if (missing && defaulted.includes('config')) return settings
-    throw notUnderstood(config, host, missing, error)
+    if (!missing || !defaulted.includes('config')) throw notUnderstood(config, host, missing, error)
+    // OpenSSH need not be installed if the default configuration is only about other hosts
+    await refuseIgnoredConfig(config, { host, defaulted })
+    return settings
   }
   for (const line of stdout.split('\n')) {
     const at = line.indexOf(' ')
@@ -118,7 +120,7 @@ function notUnderstood(config: string, host: string, missing: boolean, cause: un
     message: missing ? 'ssh.config needs OpenSSH’s `ssh` on this machine' : `ssh does not understand ${config}`,
     tried: `ssh -G -F ${config} ${host}`,
     answered: stderrOf(cause),
-    next: missing ? 'install openssh-client, or remove ssh.config' : 'correct the file, or set ssh.config: false',
+    next: missing ? 'install openssh-client, or set ssh.config: false' : 'correct the file, or set ssh.config: false',
     exitCode: exitCode.usage,
     cause,
   })

@@ -245,3 +245,24 @@ describe.skipIf(!hasSsh)('an OpenSSH configuration', () => {
     })
   })
 })
+
+describe('the default configuration on a machine without ssh', () => {
+  beforeEach(() => {
+    vi.stubEnv('PATH', '/nowhere')
+    return () => void vi.unstubAllEnvs()
+  })
+
+  it('is refused if it has settings for the host', async () => {
+    await expect(applySshConfig(target({ defaulted: ['config'] }))).rejects.toMatchObject({
+      code: 'ssh-config-needs-ssh',
+      message: expect.stringContaining(`HostName in ${config}:3`),
+      next: ['install openssh-client', expect.stringContaining('ssh.config: false')],
+    })
+  })
+
+  it('is ignored if it only has settings for other hosts', async () => {
+    const other = join(folder, 'other')
+    await writeFile(other, 'Host github.com\n  HostName ssh.github.com\n')
+    expect(await applySshConfig(target({ config: other, defaulted: ['config'] }))).toMatchObject({ host: 'web' })
+  })
+})
