@@ -58,6 +58,15 @@ test('large survivors are compared on their hosts, and the second is a source if
   await makeLarge(site)
   await hostOutput('node1', `${ownEtcdctl} put marked the-right-value`)
   await expect.poll(async () => (await dataOn('node2')).keys).toBe(37)
+  // Only node1 compacts the last revision, so etcd's own hashes of the two survivors cannot be compared.
+  await hostOutput('node2', 'systemctl stop etcd')
+  await hostOutput(
+    'node1',
+    `for try in 1 2 3 4 5; do
+       ${ownEtcdctl} compact --physical "$(${ownEtcdctl} get marked -w fields | sed -n 's/^"Revision" : //p')" && exit
+       sleep 1
+     done; exit 1`,
+  )
   await loseHosts(['node3', 'node4'])
   await untilLeaderless('node1')
   const overwrite = (from: string, to: string): Promise<string> =>
@@ -72,7 +81,8 @@ test('large survivors are compared on their hosts, and the second is a source if
   await overwrite('the-wrong-value', 'the-right-value')
 
   // The first member dies while the second receives the data, and has an empty database until then.
-  await site.run(command, { killAfter: '"change-end".*add node2 to the cluster' })
+  const killed = await site.run(command, { killAfter: '"change-end".*add node2 to the cluster' })
+  expect(JSON.stringify(killed)).not.toContain('the survivors may differ')
   await hostOutput('node1', 'tc qdisc add dev eth0 root tbf rate 1mbit burst 32kb latency 400ms')
   await hostOutput('node2', 'systemctl start --no-block etcd')
   await expect

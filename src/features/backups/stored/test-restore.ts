@@ -76,14 +76,15 @@ export interface DatabaseOnHost {
   work: string
 }
 
-/** Starts a throwaway etcd on a stopped member's database, and hashes its keys and values. */
+/** Starts a throwaway etcd on a stopped member's database, compacts that copy up to `compactAt`, and hashes it. */
 export function hashDatabase(
   session: Session,
   { host, path, revision, work }: DatabaseOnHost,
+  compactAt: number,
 ): Promise<{ hash: number; compacted: number; keys: number }> {
   const what = `hash the keys of ${host}`
   return task(session.emit, { id: `hash-${host}`, what }, async (onProgress) => {
-    const program = { text: hashing, settings: { revision: String(revision), work } }
+    const program = { text: hashing, settings: { revision: String(revision), compact_at: String(compactAt), work } }
     const result = await runTest(session, { host, path }, { what, onProgress }, program)
     const [, hash, compacted, keys] = /^(\d+) (\d+) (\d+)$/m.exec(result.stdout) ?? []
     if (result.code !== 0 || hash === undefined) throw new DeployError(scriptFailure(host, what, result))

@@ -40,7 +40,7 @@ export async function examineDatabases(
   return all
 }
 
-type Readable = Extract<Examined, { revision: number }> & { fileHash: number }
+type Readable = Extract<Examined, { revision: number }> & { fileHash: number; compacted: number }
 
 async function examine(
   session: Session,
@@ -56,7 +56,7 @@ async function examine(
       const { compacted, ...facts } = await readFacts(session, onHost)
       const revision = Math.max(1, status.revision, compacted)
       const data = { ...facts, file: `the database of ${host}`, sizeBytes: onHost.sizeBytes, revision, onHost }
-      return { data, revision, fileHash: status.hash }
+      return { data, revision, compacted, fileHash: status.hash }
     } catch (error) {
       if (error instanceof BrokenDatabase) return { broken: error.message }
       throw error
@@ -101,12 +101,14 @@ export function parseStatus(output: string): Status {
 /** A host that cannot compare must not keep the cluster from coming back. */
 async function compareKeys(session: Session, newest: readonly Readable[]): Promise<void> {
   const { cluster, signal } = session
+  // In an idle cluster, one member may have compacted its last revision while another has not.
+  const compactAt = Math.max(...newest.map(({ revision, compacted }) => Math.max(revision - 1, compacted)))
   const hashes = await Promise.all(
     newest.map(async (each) => {
       const { host, path } = each.data.onHost
       const work = `${clusterOn(cluster, host).paths.data}/member.restoring`
       try {
-        return { each, ...(await hashDatabase(session, { host, path, revision: each.revision, work })) }
+        return { each, ...(await hashDatabase(session, { host, path, revision: each.revision, work }, compactAt)) }
       } catch (error) {
         if (signal.aborted || !(error instanceof DeployError)) throw error
         each.whyUncompared = `${host} could not compare its data: ${error.answered ?? error.message}`
@@ -117,9 +119,10 @@ async function compareKeys(session: Session, newest: readonly Readable[]): Promi
   const known = hashes.filter((each) => each !== undefined)
   if (known.length < hashes.length) return
   const areComparable = new Set(known.map(({ compacted }) => compacted)).size === 1
-  const whyUncompared = 'their values cannot be compared, as they are compacted at different revisions'
+  const whyUncompared = 'their values cannot be compared, as a copy could not be compacted'
+  // Without any key, etcd hashes the history that the compaction has not deleted yet.
   for (const { each, hash, keys } of known)
-    Object.assign(each, { keys }, areComparable ? { sum: hash } : { whyUncompared })
+    Object.assign(each, { keys }, areComparable ? { sum: keys === 0 ? 0 : hash } : { whyUncompared })
 }
 
 export function warnOfUncompared({ emit }: Pick<Session, 'emit'>, all: readonly Examined[]): void {
