@@ -32,6 +32,7 @@ export function addRecover(root: Command, end: (code: ExitCode) => void): void {
     .option('--skip-hash-check', `with --from: ${skipHashCheck}`)
     .option('--allow-old-auth', allowOldAuth)
     .option('--allow-old-locks', allowOldLocks)
+    .option('--allow-running-patroni', 'continue although a replica of Patroni could take over and lose rows')
     .action(async (options) => end(await (await import('./recover/command.ts')).recover(options)))
 }
 

@@ -38,6 +38,7 @@ interface Assessed extends Situation {
 export interface Planning extends Assessed {
   readLocks: ReadLocks
   allowsOldLocks: boolean
+  allowsRunningPatroni: boolean
   leave: Leave
 }
 
@@ -73,8 +74,11 @@ export async function planRestoration(
 ): Promise<Plan> {
   await refuseLiveRun(whole)
   const assessed = await assess(whole, way, found)
-  const allowsOldLocks = options.allowOldLocks === true
-  const situation = { ...assessed, readLocks: lockReader(assessed.session), allowsOldLocks, leave }
+  const consents = {
+    allowsOldLocks: options.allowOldLocks === true,
+    allowsRunningPatroni: options.allowRunningPatroni === true,
+  }
+  const situation = { ...assessed, ...consents, readLocks: lockReader(assessed.session), leave }
   const choice = await way.choose(situation)
   let takeData: TakeData
   let prepared: Prepared | undefined

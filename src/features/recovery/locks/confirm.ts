@@ -3,8 +3,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { DeployError } from '#base/errors.ts'
 import { task } from '#engine/task.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
-import { confirmedOr } from '#session/confirm.ts'
-import type { Session } from '#session/session.ts'
 import type { Planning } from '../plan.ts'
 import { placeOfData, type Data } from '../restore/data.ts'
 import type { Restoration } from '../restore/recorded.ts'
@@ -40,25 +38,22 @@ export async function lockFactsOnceSettled(
 }
 
 /**
- * Prints the decision, and asks about its risks. `before` has been confirmed already, so nothing of it is repeated. It
- * refuses only while a member serves, so that it never prolongs an outage.
+ * Prints what the decision adds to `before`, and refuses its risks. Only a flag accepts them, because a yes is typed too
+ * easily for a loss of the clients' own data. It refuses only while a member serves, so that it never prolongs an outage.
  */
-export async function confirmLocks(
-  { ask, emit }: Session,
+export function refuseRiskyLocks(
+  { session, allowsRunningPatroni }: Planning,
   decision: LockDecision,
   before?: LockDecision,
-): Promise<void> {
+): void {
   const { unread, isServing, present } = decision.facts
-  if (unread !== undefined && isServing && before?.facts.unread === undefined)
-    await confirmedOr(ask, { question: `${unread.message}. Restore all locks?`, flag: '--allow-old-locks' }, unread)
-  for (const message of lockMessages(decision, before)) emit(message)
-  if (decision.patroniAtRisk.length === 0 || acceptsRisk(before)) return
-  const refusal = patroniRefusal(decision.patroniAtRisk, present !== undefined)
-  const question = `${refusal.message}. Restore nevertheless?`
-  await confirmedOr(ask, { question, flag: '--allow-running-patroni' }, refusal)
+  if (unread !== undefined && isServing) throw unread
+  for (const message of lockMessages(decision, before)) session.emit(message)
+  if (decision.patroniAtRisk.length > 0 && !allowsRunningPatroni)
+    throw patroniRefusal(decision.patroniAtRisk, present !== undefined)
 }
 
-/** Reads, decides and confirms. Call it again after the last question, because locks change hands meanwhile. */
+/** Reads, decides and checks. Call it again after the last question, because locks change hands meanwhile. */
 export async function settleLocks(
   planning: Planning,
   data: Data,
@@ -66,7 +61,7 @@ export async function settleLocks(
   before?: LockDecision,
 ): Promise<LockDecision> {
   const decision = decideLocks(await lockFactsOnceSettled(planning, data, time, before))
-  await confirmLocks(planning.session, decision, before)
+  refuseRiskyLocks(planning, decision, before)
   return decision
 }
 

@@ -13,7 +13,7 @@ import type { HostFile } from '#observe/data/host-file.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { checkDeletedData } from '#preflight/data/deleted.ts'
 import { checkSnapshotFits, isRead } from '#preflight/data/snapshot-fits.ts'
-import { confirmLocks, settleLocks, recordLocks, lockFactsOnceSettled } from '../locks/confirm.ts'
+import { refuseRiskyLocks, settleLocks, recordLocks, lockFactsOnceSettled } from '../locks/confirm.ts'
 import { checkNoneLost, lostUnlessQuorumCanReturn } from '../on-hosts/lost-members.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
 import { withUploaded } from '../on-hosts/upload.ts'
@@ -122,7 +122,7 @@ async function confirm(situation: Restore, source: Source, record: OperationReco
   // Data that the controller cannot read is most likely damaged, which its test reports better than its locks do.
   if (replaces && file !== undefined && !isRead(file)) await testFile(session, file)
   const decision = decideRestore(await readRestoreFacts(situation, source, time))
-  await confirmLocks(session, decision.locks)
+  refuseRiskyLocks(situation, decision.locks)
 
   const ask = async (uploaded?: HostFile): Promise<Pick<Restoration, 'onHost' | 'copy'>> => {
     const onHost = 'onHost' in snapshot ? snapshot.onHost : uploaded

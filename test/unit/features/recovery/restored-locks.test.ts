@@ -1,6 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest'
 
-import { refusedError } from '#base/errors.ts'
 import type { Intent } from '#engine/intent.ts'
 import type { Problem } from '#engine/problem.ts'
 import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
@@ -33,11 +32,10 @@ const unparsed = { file: 'old.db' } as Data
 const onHost = { host: 'node1', path: '/old.db', sizeBytes: 4096 }
 const record: Restoration = { gone: [], survivors: [], members: '' }
 
-/** A session without a terminal. */
-function sessionWith(flags: readonly string[]): { session: Session; output: () => string } {
+/** A session whose user answers yes to every question. */
+function sessionWith(): { session: Session; output: () => string } {
   const events: unknown[] = []
-  const confirm = (_: string, flag: string): Promise<boolean> =>
-    flags.includes(flag) ? Promise.resolve(true) : Promise.reject(refusedError({ message: 'no terminal' }))
+  const confirm = (): Promise<boolean> => Promise.resolve(true)
   const session = {
     cluster: { nodes: [] },
     connections: new Map([['node1', {}]]),
@@ -75,12 +73,13 @@ function restore({ serves, leader, others = [], earlier, flags = [], isUnreadabl
   )
   const readLocks = () =>
     isUnreadable ? Promise.reject(locksNotRead({ message: 'no space' })) : Promise.resolve(stored)
-  const { session, output } = sessionWith(flags)
+  const { session, output } = sessionWith()
   const observed = { hosts: new Map([['node1', { kind: 'reached', etcd: { healthy: serves } }]]) }
   const left: Problem[] = []
   const leave = (problems: Problem[]) => left.push(...problems)
   const allowsOldLocks = flags.includes('--allow-old-locks')
-  const planning = { session, observed, earlier, clusterId: 'abc', readLocks, leave, allowsOldLocks }
+  const consents = { allowsOldLocks, allowsRunningPatroni: flags.includes('--allow-running-patroni') }
+  const planning = { session, observed, earlier, clusterId: 'abc', readLocks, leave, ...consents }
   return { planning: planning as unknown as Planning, left, output }
 }
 
@@ -95,7 +94,7 @@ test.each<[string, Setting, Data, string]>([
   ['old locks are unknown', { serves: true, leader: 'db1', flags: ['--allow-old-locks'] }, unparsed, 'patroni-running'],
   ['the data cannot be parsed', { serves: true }, unparsed, 'locks-not-read'],
   ['the locks cannot be listed', { serves: true, isUnreadable: true }, file, 'locks-not-read'],
-])('while a member serves, a restore needs consent if %s', async (_, setting, data, code) => {
+])('while a member serves, a restore needs a flag, and no yes replaces it, if %s', async (_, setting, data, code) => {
   await expect(settleLocks(restore(setting).planning, data, undefined)).rejects.toMatchObject({ code })
 })
 
@@ -177,7 +176,7 @@ async function finalCheck(
 ): Promise<{ current: string | undefined; output: string; left: Problem[] }> {
   vi.spyOn(hostLocks, 'withLocks').mockResolvedValue(undefined)
   vi.spyOn(hostFiles, 'findFile').mockResolvedValue({ ...onHost, inode: '1' })
-  const { session, output } = sessionWith([])
+  const { session, output } = sessionWith()
   const intent = { operation: { args: { locks, oldUsers: { databases: [onHost] } } } } as unknown as Intent
   const left: Problem[] = []
   const final = await withFinalLocks(
