@@ -45,10 +45,10 @@ export function monitoring(options: MonitoringOptions): Promise<ExitCode> {
     writeFiles(files.map(([name, content]) => ({ path: join(out, name), content, mode: 0o644 })))
     printNote(`${out}: ${Object.values(names).join(', ')}`)
     printNote(`Prometheus scrapes ${targets.map(({ scheme, address }) => `${scheme}://${address}`).join(', ')}`)
-    if (cluster.backup === undefined) printNote('the inventory sets no backup, so no alert watches backups')
+    if (cluster.backup === undefined) printNote('backups are off, so no alert watches them')
     printNote(`next: add the entries of ${names.scrape} to prometheus.yml, and let its user read ${dir}`)
     printNote(
-      `next: for alarms and certificates, run ${suggest`status --metrics`} from cron (${manual('docs/monitoring.md')})`,
+      `next: for the result of status, alarms and certificates, run ${suggest`status --metrics`} from cron (${manual('docs/monitoring.md')})`,
     )
     return exitCode.done
   })

@@ -8,7 +8,7 @@ import { duration, member, share, type Alert } from './alert.ts'
 import { queriesOf } from './queries.ts'
 
 /**
- * Alerts from etcd's own metrics. Except for etcdPeerLinkDown, their names, durations and ideas are those of the mixin
+ * Alerts from etcd's own metrics. Except for etcdPeerLinkDown, their names and ideas are those of the mixin
  * of the etcd authors (etcd-io/etcd, contrib/mixin, Apache-2.0), so that runbooks for it apply.
  */
 export function memberAlerts(cluster: Cluster): Alert[] {
@@ -36,7 +36,10 @@ function quorumAlerts(cluster: Cluster): Alert[] {
       name: 'etcdMembersDown',
       summary: '{{ $value }} of the members cannot be reached by Prometheus or by their peers',
       next: findTheCause(),
-      warning: [`${overall('count', `${of('up')} == 0`)} or ${overall('count', unreached)}`, '20m'],
+      // The failures of a restart count for two more minutes, so those of a rolling restart look like one long outage.
+      warning: [overall('count', unreached), '20m'],
+      // With the intervals of scrapes and evaluations, this fires within five minutes.
+      critical: [overall('count', `${of('up')} == 0`), '3m'],
     },
     {
       name: 'etcdInsufficientMembers',

@@ -1,5 +1,7 @@
 import type { Cluster } from '#inventory/model.ts'
 
+export type BackupKind = 'saved' | 'copied' | 'tested'
+
 /** The parts of PromQL that rules and dashboard share, for one cluster. */
 export function queriesOf({ name }: Pick<Cluster, 'name'>) {
   const of = (metric: string, ...matchers: string[]): string =>
@@ -9,6 +11,8 @@ export function queriesOf({ name }: Pick<Cluster, 'name'>) {
   const requests = (...matchers: string[]): string =>
     // etcd counts a watch or a lease stream that its client has cancelled as Unavailable.
     `rate(${of('grpc_server_handled_total', 'grpc_type!="bidi_stream"', ...matchers)}[5m])`
+  const backupSeries = (kind: BackupKind, what: 'backup' | 'journal'): string[] =>
+    ['', 'host_'].map((from) => of(`etcd_deploy_${from}${what}_timestamp_seconds`, `kind="${kind}"`))
   return {
     of,
     p99,
@@ -26,8 +30,13 @@ export function queriesOf({ name }: Pick<Cluster, 'name'>) {
      * A backup counts if either the controller or a host reports it. Times in the future are ignored, so that a host
      * with a wrong clock cannot silence the alerts.
      */
-    lastBackup: (kind: 'saved' | 'copied' | 'tested', what: 'backup' | 'journal' = 'backup'): string =>
-      `max by (etcd_cluster) ((${['', 'host_'].map((from) => of(`etcd_deploy_${from}${what}_timestamp_seconds`, `kind="${kind}"`)).join(' or ')}) < time() + 900)`,
+    lastBackup: (kind: BackupKind, what: 'backup' | 'journal' = 'backup'): string =>
+      `max by (etcd_cluster) ((${backupSeries(kind, what).join(' or ')}) < time() + 900)`,
+    /** Whether the time of this backup, or 0 for never, was reported so many seconds ago already. */
+    wasReported: (kind: BackupKind, agoS: number): string =>
+      backupSeries(kind, 'backup')
+        .map((series) => `${series} offset ${agoS}s`)
+        .join(' or '),
   }
 }
 

@@ -12,11 +12,14 @@ test(
   { timeout: 480_000 },
   async ({ skip }) => {
     const backup = { every: '6h', test: '7d', copyWith: ['true', '{file}'], keep: { last: 1, daily: 0, weekly: 0 } }
-    const { site, cron, publish, query, panels, alerts, expectOnly, expectAlerts } = await watchedCluster(skip, {
+    const { site, cron, publish, query, rules, panels, alerts, expectOnly, expectAlerts } = await watchedCluster(skip, {
       backup,
       settings: { 'quota-backend-bytes': '128MiB' },
     })
     await Promise.all(hosts.map((host) => hostOutput(host, 'systemctl stop etcd-backup.timer')))
+    await expectOnly()
+    // From here on, the new cluster's grace for its first backup and test is over.
+    for (const rule of rules) rule.expr = rule.expr.replaceAll(/ offset \d+s/g, '')
     await expectAlerts(['etcdBackupNotTested'])
     const file = '/var/lib/prometheus/node-exporter/etcd-backup.prom'
     // The second backup must not remove the tested one.
@@ -70,6 +73,7 @@ test(
     await whileWriting(site, () =>
       expectAlerts([
         'etcdAlarmNoSpace',
+        'etcdClusterUnhealthy',
         'etcdDatabaseQuotaLowSpace node1',
         'etcdExcessiveDatabaseGrowth node1',
         'etcdHighNumberOfFailedGRPCRequests node1',

@@ -34,9 +34,14 @@ const journal = (kind: string, values: string): Series => ({
 })
 const up = (...values: string[]): Series =>
   Object.fromEntries(values.map((value, index) => [`up{member="${index}"}`, value]))
-const cron = (time: string): Series => ({ 'etcd_deploy_status_timestamp_seconds{}': time, 'etcd_deploy_alarm{}': '0' })
-const expiry = (days: number): Series => ({
-  'etcd_deploy_certificate_expiry_timestamp_seconds{}': String(days * 86_400),
+const verdict = (codes: string): Series => ({ 'etcd_deploy_status_exit_code{}': codes })
+const cron = (time: string, rest = verdict('0')): Series => ({
+  'etcd_deploy_status_timestamp_seconds{}': time,
+  'etcd_deploy_alarm{}': '0',
+  ...rest,
+})
+const expiry = (days: number, use = 'client app'): Series => ({
+  [`etcd_deploy_certificate_expiry_timestamp_seconds{use="${use}"}`]: String(days * 86_400),
 })
 const ofLifetime = (lifeDays: number, leftDays: number): Series => ({
   'etcd_deploy_certificate_expiry_timestamp_seconds{use="peer",member="a"}': String(leftDays * 86_400),
@@ -47,7 +52,11 @@ const maintained = (time: string): Series => ({
   'etcd_deploy_maintain_timestamp_seconds{}': time,
   'etcd_deploy_maintain_interval_seconds{}': '600',
 })
-const backup = (kind: string): Series => ({ [`etcd_deploy_backup_timestamp_seconds{kind="${kind}"}`]: '0' })
+const backup = (kind: string, time = '0'): Series => ({
+  [`etcd_deploy_backup_timestamp_seconds{kind="${kind}"}`]: time,
+})
+/** The series begins in this minute. */
+const from = (minute: number, value: string): string => `${'_ '.repeat(minute)}${value}`
 const fsync = 'etcd_disk_wal_fsync_duration'
 const commit = 'etcd_disk_backend_commit_duration'
 const roundTrip = 'etcd_network_peer_round_trip_time'
@@ -55,7 +64,7 @@ const unary = ',grpc_type="unary"'
 
 /** The rule, the minute from which it fires, series that cause it, and series that never do. A rate needs one minute more. */
 const cases: [rule: string, minute: number, firing: Series, ...quiet: Series[]][] = [
-  ['etcdMembersDown warning', 20, up('1', '1', '0'), up('1', '1', '1')],
+  ['etcdMembersDown critical', 3, up('1', '1', '0'), up('1', '1', '1')],
   ['etcdMembersDown warning', 21, { ...up('1'), 'etcd_network_peer_sent_failures_total{To="b"}': '0+60' }],
   ['etcdInsufficientMembers critical', 3, up('1', '1', '0', '0'), up('1', '1', '0')],
   ['etcdNoLeader critical', 1, { 'etcd_server_has_leader{}': '0' }, { 'etcd_server_has_leader{}': '1' }],
@@ -89,17 +98,26 @@ const cases: [rule: string, minute: number, firing: Series, ...quiet: Series[]][
   ['etcdDatabaseQuotaLowSpace critical', 10, database('96e7'), database('94e7')],
   ['etcdExcessiveDatabaseGrowth warning', 11, database('2e8+1e7'), database('2e8+1e5'), database('2e8+1e7', '-1')],
   ['etcdDatabaseHighFragmentationRatio warning', 10, database('2e8'), database('1e7')],
+  ['etcdClusterUnhealthy critical', 3, verdict('1'), verdict('0'), verdict('4')],
+  ['etcdClusterUnhealthy warning', 5, verdict('4'), verdict('0')],
+  ['etcdClusterUnhealthy warning', 5, verdict('1 1 4 4 1 1 4')],
   ['etcdAlarmNoSpace critical', 2, { 'etcd_deploy_alarm{alarm="NOSPACE"}': '0 0 1' }],
   ['etcdAlarmCorrupt critical', 2, { 'etcd_deploy_alarm{alarm="CORRUPT"}': '0 0 1' }],
   ['etcdCertificateExpiring warning', 10, expiry(20), expiry(29)],
   ['etcdCertificateExpiring critical', 10, expiry(6), expiry(8)],
   ['etcdCertificateExpiring warning', 10, ofLifetime(1, 0.24), ofLifetime(1, 0.3), ofLifetime(365, 22)],
   ['etcdCertificateExpiring critical', 10, ofLifetime(1, 0.08), ofLifetime(1, 0.2)],
+  ['etcdCertificateExpiring warning', 10, expiry(364, 'CA'), expiry(366, 'CA')],
+  ['etcdCertificateExpiring warning', 10, expiry(364, 'server'), expiry(366, 'server')],
+  ['etcdCertificateExpiring warning', 10, ofLifetime(3650, 364), ofLifetime(3650, 366), ofLifetime(730, 364)],
   ['etcdMaintainStopped warning', 32, maintained('0'), maintained('0+60')],
   ['etcdMaintainTooSlow warning', 12, { 'etcd_deploy_maintain_too_slow{}': '0 0 1' }],
   ['etcdMaintainFailed warning', 12, { 'etcd_deploy_maintain_failed{}': '0 0 1' }],
   ['etcdCertificateNotDelivered warning', 62, { 'etcd_deploy_certificate_delivered{}': '1 1 0' }],
   ['etcdStatusMetricsMissing warning', 30, cron('0'), cron('0+60')],
+  ['etcdStatusMetricsMissing warning', 15, cron('0+60', {})],
+  ['etcdStatusMetricsMissing warning', 15, cron('86400')],
+  ['etcdStatusMetricsMissing warning', 15, up('1')],
   [
     'etcdBackupTooOld critical',
     51,
@@ -111,11 +129,14 @@ const cases: [rule: string, minute: number, firing: Series, ...quiet: Series[]][
     51,
     { ...backup('saved'), 'etcd_deploy_host_backup_timestamp_seconds{kind="saved",member="a"}': '2592000' },
   ],
+  // A new cluster has twice the interval for its first backup. An old backup has no such grace.
+  ['etcdBackupTooOld critical', 90, backup('saved', from(40, '0'))],
+  ['etcdBackupTooOld critical', 70, backup('saved', from(40, '1'))],
   ['etcdBackupMetricsMissing warning', 30, up('1'), backup('saved')],
   ['etcdBackupNotCopied warning', 51, backup('copied')],
   ['etcdJournalLags warning', 16, journal('saved', '0'), journal('saved', '0+60')],
   ['etcdJournalNotCopied warning', 16, journal('copied', '0'), journal('copied', '0+60')],
-  ['etcdBackupNotTested warning', 120, backup('tested')],
+  ['etcdBackupNotTested warning', 141, backup('tested'), backup('tested', '0+60')],
 ]
 
 test('every rule fires after its duration, and not before', async ({ skip }) => {
@@ -125,7 +146,7 @@ test('every rule fires after its duration, and not before', async ({ skip }) => 
     nodes: ['node1', 'node2', 'node3'],
     tls: { mode: 'off' },
     settings: { 'election-timeout': '2s' },
-    backup: { every: '10m', journal: '1m', copyWith: ['true', '{file}'] },
+    backup: { every: '10m', test: '10m', journal: '1m', copyWith: ['true', '{file}'] },
   })
   onTestFinished(() => site.remove())
   const { out, rules } = await writeMonitoring(site)
@@ -146,7 +167,7 @@ function ruleTest(rule: string, input: Series, firingByMinute: Record<number, nu
     interval: '1m',
     input_series: Object.entries(input).map(([series, values]) => ({
       series: series.replace('{', '{etcd_cluster="test",'),
-      values: `${values}${values.includes('+') ? '' : '+0'}x150`,
+      values: `${values}${values.includes('+') ? '' : '+0'}x160`,
     })),
     promql_expr_test: Object.entries(firingByMinute).map(([minute, value]) => ({
       expr: `count(ALERTS{alertname="${name}", severity="${severity}", alertstate="firing", etcd_cluster="test"}) or vector(0)`,

@@ -24,7 +24,7 @@ export async function watchedCluster(skip: TestContext['skip'], keys: Partial<In
   return { site, ...prometheus, expectOnly }
 }
 
-/** The disk and the processors of the test machine may really be slow. */
+/** The disk and the processors of the test machine may really be slow, which also changes the result of `status`. */
 function withoutLatency(alerts: string[]): string[] {
-  return alerts.filter((name) => !/Durations|Slow/.test(name))
+  return alerts.filter((name) => !/Durations|Slow|ClusterUnhealthy/.test(name))
 }
