@@ -1,4 +1,4 @@
-import { usageError } from '#base/errors.ts'
+import { DeployError, exitCode, usageError } from '#base/errors.ts'
 import { dateOf, offsetMs, parseTime, type ClockTime } from '#base/written-time.ts'
 
 /** A point in the past of a cluster, as the user has named it. */
@@ -7,6 +7,9 @@ export type Moment = TimeMoment | { kind: 'revision'; revision: number }
 interface TimeMoment {
   kind: 'time'
   timeMs: number
+}
+
+interface WrittenMoment extends TimeMoment {
   /** The second occurrence of an ambiguous local time, in the hour that repeats at the end of summer time. */
   againMs?: number
 }
@@ -23,14 +26,26 @@ export function momentOf(
   nowMs = Date.now(),
 ): Moment | undefined {
   if (at !== undefined && revision !== undefined) throw usageError('give --at or --revision, not both')
-  if (at !== undefined) return pastTime(at, '--at', nowMs)
+  if (at !== undefined) return exactTime(at, '--at', nowMs)
   if (revision === undefined) return undefined
   if (/^[1-9]\d{0,14}$/.test(revision)) return { kind: 'revision', revision: Number(revision) }
   throw usageError(`--revision needs a whole number from 1, not ${JSON.stringify(revision.slice(0, 40))}`)
 }
 
+/** Reads a time that chooses data. It refuses an ambiguous one, because a guess could restore a state that is an hour off. */
+export function exactTime(text: string, flag: string, nowMs: number): TimeMoment {
+  const { timeMs, againMs } = pastTime(text, flag, nowMs)
+  if (againMs === undefined) return { kind: 'time', timeMs }
+  throw new DeployError({
+    code: 'time-ambiguous',
+    message: `the clocks showed the time of ${flag} twice, at the end of summer time`,
+    next: [`for the first, write '${timeText(timeMs)}'`, `for the second, write '${timeText(againMs)}'`],
+    exitCode: exitCode.usage,
+  })
+}
+
 /** Reads a time or the name of a backup. Without a zone, the time is that of the controller. */
-export function pastTime(text: string, flag: string, nowMs: number): TimeMoment {
+export function pastTime(text: string, flag: string, nowMs: number): WrittenMoment {
   const [timeMs, againMs] = timesOf(text.trim(), nowMs)
   if (timeMs === undefined || !(timeMs >= 0))
     throw usageError(
@@ -45,7 +60,7 @@ export function pastTime(text: string, flag: string, nowMs: number): TimeMoment 
 }
 
 /** Says which occurrence of an ambiguous local time is used. */
-export function ambiguityWarnings({ timeMs, againMs }: TimeMoment) {
+export function ambiguityWarnings({ timeMs, againMs }: WrittenMoment) {
   if (againMs === undefined) return []
   const message = `the clocks showed this time twice, at the end of summer time; the first is used: ${timeText(timeMs)}`
   const next = [`for the second, write '${timeText(againMs)}'`]

@@ -4,7 +4,7 @@ import { usageError } from '#base/errors.ts'
 import { words, type Suggestion } from '#base/suggest.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
 import { prefixRange } from '#etcd/kv/model.ts'
-import { pastTime, type Moment } from '#etcd/moment.ts'
+import { exactTime, type Moment } from '#etcd/moment.ts'
 import { neededMoment, wantedOf, type Keys, type MomentOptions, type Search, type Wanted } from '#features/past/api.ts'
 import { keyFromText, keyText } from './key-text.ts'
 import { marksAround } from './kubernetes/clock.ts'
@@ -66,7 +66,7 @@ export function targetOf({ namespace }: Selection, options: MomentOptions): Targ
 /** Reads an option that takes a time or a revision. */
 export function momentIn(text: string | undefined, flag: string): Moment | undefined {
   if (text === undefined) return undefined
-  return /^\d{1,15}$/.test(text) ? { kind: 'revision', revision: Number(text) } : pastTime(text, flag, Date.now())
+  return /^\d{1,15}$/.test(text) ? { kind: 'revision', revision: Number(text) } : exactTime(text, flag, Date.now())
 }
 
 /** Shortens a list of lines. `count`: the length of the whole list. */

@@ -1,14 +1,5 @@
 import { suggest } from '#base/suggest.ts'
-import {
-  ambiguityWarnings,
-  markBefore,
-  markText,
-  timesAround,
-  timesText,
-  timeText,
-  type Moment,
-  type TimeMark,
-} from '#etcd/moment.ts'
+import { markBefore, markText, timesAround, timesText, timeText, type Moment, type TimeMark } from '#etcd/moment.ts'
 import { notAskedText, reachFrom, type Span } from '#features/journal/api.ts'
 import type { Session } from '#session/session.ts'
 import { markOfBackup } from './backups/choose-backup.ts'
@@ -32,7 +23,6 @@ export async function markAt(
   ofValues: readonly TimeMark[] = [],
 ): Promise<(TimeMark & { isExact: boolean; gap: string | undefined }) | undefined> {
   const { timeMs } = moment
-  for (const warning of ambiguityWarnings(moment)) session.emit(warning)
   const marks = [...(await marksOf(era, moment)), ...ofValues]
   const mark = markBefore(marks, timeMs)
   if (mark === undefined) return undefined

@@ -75,11 +75,15 @@ test.each([
   expect(() => momentOf({ at }, now)).toThrow(expect.objectContaining({ exitCode: 2 }))
 })
 
-test('a time that summer time skips or repeats is recognised', () => {
+test('a time that summer time skips or repeats is refused', () => {
   const next = [expect.stringMatching(/01:30:00 \+01:00.*03:30:00 \+02:00/)]
   expect(() => momentOf({ at: '2026-03-29 02:30' }, now)).toThrow(expect.objectContaining({ next }))
-  const [timeMs, againMs] = [Date.parse('2025-10-26T00:30Z'), Date.parse('2025-10-26T01:30Z')]
-  expect(momentOf({ at: '2025-10-26 02:30' }, now)).toEqual({ kind: 'time', timeMs, againMs })
+  const both = [expect.stringContaining('02:30:00 +02:00'), expect.stringContaining('02:30:00 +01:00')]
+  expect(() => momentOf({ at: '2025-10-26 02:30' }, now)).toThrow(
+    expect.objectContaining({ code: 'time-ambiguous', exitCode: 2, next: both }),
+  )
+  const timeMs = Date.parse('2025-10-26T01:30Z')
+  expect(momentOf({ at: '2025-10-26 02:30:00 +01:00' }, now)).toEqual({ kind: 'time', timeMs })
 })
 
 test('--revision takes a whole number, and excludes --at', () => {
