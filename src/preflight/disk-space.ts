@@ -1,8 +1,10 @@
+import { exitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { areInstalled } from '#desired/installed-binaries.ts'
 import { errorOn, warningOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { pathKey } from '#inventory/paths/path-key.ts'
+import { systemPaths } from '#inventory/paths/path-presets.ts'
 import type { ReachedHost } from '#observe/state.ts'
 
 /** Checks the free space and the type of the file systems that hold the data. */
@@ -48,13 +50,18 @@ export function spaceProblems(
         }),
       )
     }
-    if (fileSystem === 'tmpfs')
-      problems.push(
-        warningOn(name, {
-          message: `${path} is in memory (tmpfs): its data is lost at the next boot`,
-          tried: `stat -f ${path}`,
-        }),
-      )
+    if (fileSystem === 'tmpfs') {
+      const facts = {
+        code: 'data-in-memory',
+        message: `${path} is in memory (tmpfs): its data is lost at the next boot`,
+        tried: `stat -f ${path}`,
+        next: `mount a disk there, or set ${pathKey(cluster, name, 'data')} to one; only for a throwaway cluster, set it to another directory in memory`,
+      }
+      // Another path is the user's choice. An existing cluster must stay repairable.
+      const isNewByDefault =
+        path === systemPaths.data && on.formed === undefined && on.process === undefined && !observed.hasQuorum
+      problems.push(isNewByDefault ? errorOn(name, { ...facts, exitCode: exitCode.refused }) : warningOn(name, facts))
+    }
     return problems
   })
 }

@@ -16,4 +16,4 @@ export function defaultPaths(paths: Partly<PathPreset | PathOptions> | undefined
   return { bin: `${paths}/bin`, config: `${paths}/config`, data: `${paths}/data` }
 }
 
-const systemPaths = { bin: '/opt/etcd/bin', config: '/etc/etcd', data: '/var/lib/etcd' }
+export const systemPaths = { bin: '/opt/etcd/bin', config: '/etc/etcd', data: '/var/lib/etcd' }

@@ -304,6 +304,15 @@ describe('up stops before any change because of', () => {
   })
 })
 
+test('a default data directory in memory refuses a new cluster, but not the repair of an existing member', () => {
+  const space = new Map([['/var/lib/etcd', { freeKiB: gibKiB, fileSystem: 'tmpfs' }]])
+  const refused = found(plain('node1', { space }))
+  expect(refused).toMatchObject([{ error: { code: 'data-in-memory', exitCode: 3 } }])
+  expect(refused[0]?.warning).toBeUndefined()
+  const existing = found(plain('node1', { space, formed: host(of, 'node1').formed }), { formed: true })
+  expect(existing.filter(({ error }) => error.code === 'data-in-memory')).toMatchObject([{ warning: true }])
+})
+
 describe('warns without stopping because of', () => {
   test.each<[string, Partial<ReachedHost>, RegExp]>([
     [
@@ -311,7 +320,11 @@ describe('warns without stopping because of', () => {
       { space: new Map([['/var/lib/etcd', { freeKiB: gibKiB, fileSystem: 'nfs' }]]) },
       /is on nfs/,
     ],
-    ['data in memory', { space: new Map([['/var/lib/etcd', { freeKiB: gibKiB, fileSystem: 'tmpfs' }]]) }, /in memory/],
+    [
+      'data in memory at a chosen path',
+      { space: new Map([['/dev/shm/etcd', { freeKiB: gibKiB, fileSystem: 'tmpfs' }]]) },
+      /in memory/,
+    ],
     ['a clock behind', { clock: ahead(-5000) }, /its clock is at least 5\.0 s behind that of node2, node3/],
     ['a clock ahead', { clock: ahead(5000) }, /its clock is at least 5\.0 s ahead of that of node2, node3/],
     ['a clock of yesterday', { clock: ahead(-86_399_000) }, /its clock is at least 23 h 59 min behind/],
