@@ -63,7 +63,7 @@ test(
     })
     await expectRefused(['node1', 'node2'], replace, 1, /404/)
     site.edit({ nodes })
-    await expectEnd(replace(), 0, /binaries on the hosts are used[^]*RESTIC_PASSWORD[^]*saved during the alarm CORRUPT/)
+    await expectEnd(replace(), 4, /binaries on the hosts are used[^]*RESTIC_PASSWORD[^]*saved during the alarm CORRUPT/)
     expect(await hostOutput('node1', 'etcdctl alarm list && etcdctl put accepted yes')).toBe('OK\n')
     await expectEnd(site.run(['down', '--yes']), 0, /the binaries stay/)
     // The restored cluster has a backup too.
@@ -76,7 +76,7 @@ test(
     rmSync(site.pki, { recursive: true })
     site.edit({ binaries, nodes: { node2: { address: labHost('node2').address } } })
     const lost = await expectEnd(site.run(['recover', '--from', file]), 3, /records no cluster/)
-    await expectEnd(site.run(advised(lost, /snapshot restore/)), 0, /new CA: all clients need it, and new certificates/)
+    await expectEnd(site.run(advised(lost, /snapshot restore/)), 4, /new CA: all clients need it, and new certificates/)
     expect(await dataOn('node2')).toMatchObject({ keys: 120 })
   },
 )

@@ -65,7 +65,8 @@ export async function startFirst(forming: Forming): Promise<void> {
   const observed = await runAmong(forming, [source.host], stages, { restores })
   const alone = among(forming, [source.host])
   // A rejected write does not keep the others from joining. The restore tries again at its end, and reports it then.
-  if ((await withLocks(alone, (locked) => proveWrites(locked, observed, undefined))) !== undefined) return
+  if ((await withLocks(alone, (locked) => proveWrites(locked, observed, undefined, forming.leave))) !== undefined)
+    return
   const urls = alone.cluster.nodes.flatMap((node) => clientUrls(cluster, node)).join(', ')
   const risk = cluster.nodes.length > 1 ? `; until the others have joined, only ${source.host} has the new writes` : ''
   emit({ type: 'note', message: `the cluster serves: ${source.host} accepts writes at ${urls}${risk}` })

@@ -9,6 +9,7 @@ import { runStages, type Running } from '#session/stages/run-stages.ts'
 import { ownChange } from '#session/stages/scope.ts'
 import type { ReadLocks } from '../locks/stored.ts'
 import type { Prepared } from '../prepare/ahead.ts'
+import type { Leave } from '../restore/run.ts'
 
 /** What all parts of a restore through one member need. */
 export interface Forming {
@@ -18,6 +19,7 @@ export interface Forming {
   /** Its host has the first member. */
   source: HostFile
   readLocks: ReadLocks
+  leave: Leave
   prepared: Prepared | undefined
 }
 

@@ -72,7 +72,10 @@ export async function formCluster(
   const running = { ...about, getBinaries: binariesForRestore, intent: { ...intent, stays: true } } as const
   const untouched = begun.clusterId === undefined && planning.earlier === undefined ? planning.observed : undefined
   const restored = onHost
-    ? await formThroughFirst({ session, options, running, source: onHost, readLocks, prepared }, ended ?? untouched)
+    ? await formThroughFirst(
+        { session, options, running, source: onHost, readLocks, leave, prepared },
+        ended ?? untouched,
+      )
     : decided
   const { default: playbook } = await import('../../../../playbooks/up.ts')
   const outcome = await runStages(session, playbook.stages, options, {
@@ -86,7 +89,7 @@ export async function formCluster(
   leave(await userProblems(session, recorded, restored, outcome.observed))
   const rejection = await withLocks(session, async (locked) => {
     // In a restore through one member, `startFirst` has cleared the old alarms already.
-    const error = await proveWrites(locked, outcome.observed, restores === undefined ? 0 : restores.alarms)
+    const error = await proveWrites(locked, outcome.observed, restores === undefined ? 0 : restores.alarms, leave)
     await removeUploads(locked)
     // The record ends even if the write was rejected, because it would block the commands that repair the cluster.
     if (intent.stays !== true) await endIntent(intent, contextOf(locked))

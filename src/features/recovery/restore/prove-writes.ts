@@ -10,6 +10,7 @@ import { memberAccess } from '#observe/etcdctl-shell.ts'
 import { memberList } from '#observe/members.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
+import type { Leave } from './run.ts'
 
 /**
  * Clears the alarms that came with the snapshot, and tries a write. Returns the error if the cluster rejects it.
@@ -19,6 +20,7 @@ export async function proveWrites(
   { cluster, connections, emit, signal, fence }: Session,
   observed: ObservedState,
   stored: number | undefined,
+  leave: Leave,
 ): Promise<DeployError | undefined> {
   const [node] = cluster.nodes
   if (node === undefined) return undefined
@@ -30,12 +32,12 @@ export async function proveWrites(
   const { code, stderr } = await task(emit, { id: 'prove-writes', what }, () =>
     runScript(hostOf(connections, node.name), script, { what, signal, timeoutMs: 300_000, fence }),
   )
-  if (disarms && alarms.some(({ kind }) => kind === 'CORRUPT'))
-    emit({
-      type: 'warning',
-      message: 'the snapshot was saved during the alarm CORRUPT, so it may have the data of a damaged member',
-      next: [`if the data is wrong, use an older snapshot: ${suggest`snapshot restore --replace FILE`}`],
-    })
+  if (disarms && alarms.some(({ kind }) => kind === 'CORRUPT')) {
+    // The members agree now, so no later check can notice the damage.
+    const message = 'the snapshot was saved during the alarm CORRUPT, so it may have the data of a damaged member'
+    const next = `if the data is wrong, use an older snapshot: ${suggest`snapshot restore --replace FILE`}`
+    leave([{ error: new DeployError({ message, next }), warning: true }])
+  }
   if (code === 0) return undefined
   return new DeployError({
     host: node.name,
