@@ -81,7 +81,7 @@ test('it renews, delivers and defragments, but applies nothing of an edited inve
 })
 
 test('status warns of a schedule that has stopped or is too slow, until it is uninstalled', async () => {
-  const age = `sed -i -E 's/"time":"..../"time":"2020/g; s/"everySeconds":21600/"everySeconds":8640000/' /var/lib/etcd-deploy/etcd/maintain.json`
+  const age = `sed -i -E 's/"time":"..../"time":"2020/g; s/"everySeconds":21600/"everySeconds":86400000/' /var/lib/etcd-deploy/etcd/maintain.json`
   await Promise.all(hosts.map((host) => hostOutput(host, age)))
   const warned = await status()
   expect(warned.exitCode).toBe(4)

@@ -21,7 +21,7 @@ import { companyCa } from '../../unit/pki/signer/company-ca.ts'
 import { ownCa, signedStore, signerOf } from '../../unit/pki/signer/signed-store.ts'
 
 const ca = companyCa()
-const sample = cluster({ tls: { mode: 'mutual' } })
+const sample = cluster({ tls: { mode: 'mutual', leafDays: 365 } })
 const one = { ...sample, nodes: sample.nodes.slice(0, 1) }
 const observed = { hosts: new Map([['node1', host(one, 'node1')] as const]) }
 const formed = { kind: 'formed', token: 't', clusterId: 'cc' } as const
@@ -51,6 +51,16 @@ test('what a signer adds to a certificate makes none due, and a recovery asks on
   expect(await dueIn(edited, { isRecovery: true })).toEqual([])
   const named = { ...edited, tls: { ...edited.tls, sans: ['etcd.example.com'] } }
   expect(await dueIn(named, { isRecovery: true })).toEqual(['node1 server'])
+})
+
+test('up accepts that a signer gives less than it is asked, and renews in the last third', async () => {
+  const signed = withSigner(signerOf({ ca: ca.chain, signWith: ca.signWith() }))
+  const of = { ...signed, tls: { ...signed.tls, leafDays: 1000 } }
+  await pkiOf(of).write(undefined, observed, formed)
+  expect(await dueIn(of, { renewsOld: true })).toEqual([])
+  onTestFinished(() => void vi.useRealTimers())
+  vi.setSystemTime(Date.now() + 250 * 86_400_000)
+  expect(await dueIn(of, { renewsOld: true })).toEqual(['node1 server', 'node1 peer', 'admin client'])
 })
 
 test('a CA that has signed nothing follows the inventory, and one that has is only reported', async () => {

@@ -281,3 +281,9 @@ test('every key of the inventory has an effect', () => {
     concurrency: 2,
   })
 })
+
+test('a signer is asked for 365 days, unless the inventory sets leafDays', () => {
+  const signer = { ca: 'ca.pem' }
+  const daysOf = (tls: object): number => resolved(minimal({ tls })).tls.leafDays
+  expect([daysOf({ signer }), daysOf({ signer, leafDays: 3650 })]).toEqual([365, 3650])
+})

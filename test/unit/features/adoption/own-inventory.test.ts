@@ -30,6 +30,7 @@ test.each<Record<string, unknown>>([
   {},
   { tls: { mode: 'off' } },
   { version: '3.4.37', tls: { mode: 'server', certificates: 'shared', sans: ['etcd.example.org', '10.9.9.9'] } },
+  { tls: { leafDays: 365 } },
   { tls: { clientCertAuth: false, key: 'ecdsa-p384', subject: { organization: 'Example' }, leafDays: 90, caYears: 3 } },
   {
     settings: { 'heartbeat-interval': 100, 'quota-backend-bytes': 2 ** 33, 'enable-pprof': true },
