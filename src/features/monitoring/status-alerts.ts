@@ -15,7 +15,7 @@ export function statusAlerts(cluster: Cluster): Alert[] {
   return [
     {
       name: 'etcdClusterUnhealthy',
-      summary: 'etcd-deploy status exits with {{ $value }} (1: broken, 4: needs attention)',
+      summary: 'the exit code of status is {{ $value }} (1: broken, 4: needs attention)',
       next: `See the cause, and the repair: ${suggest`status`}`,
       // The warning includes 1, so that a result that alternates between 1 and 4 fires too.
       warning: [`${verdict} > 0`, '5m'],
@@ -44,7 +44,7 @@ export function statusAlerts(cluster: Cluster): Alert[] {
     },
     {
       name: 'etcdStatusMetricsMissing',
-      summary: 'the result of etcd-deploy status, alarms and certificates are not monitored',
+      summary: 'the result of status, alarms and certificates are not monitored',
       next: `Check the cron job that runs ${suggest`status --metrics`}, and its node_exporter`,
       warning: [`label_replace(${isMissing}, "etcd_cluster", "${cluster.name}", "", "")`, '15m'],
     },
