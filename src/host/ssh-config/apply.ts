@@ -103,7 +103,7 @@ async function askSsh({ config, host, port, user, defaulted }: SshTarget): Promi
     const missing = error instanceof Error && 'code' in error && error.code === 'ENOENT'
     if (!missing || !defaulted.includes('config')) throw notUnderstood(config, host, missing, error)
     // OpenSSH need not be installed if the default configuration is only about other hosts
-    await refuseIgnoredConfig(config, { host, defaulted })
+    await refuseIgnoredConfig(config, { host, port, defaulted })
     return settings
   }
   for (const line of stdout.split('\n')) {

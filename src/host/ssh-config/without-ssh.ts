@@ -5,7 +5,7 @@ import { expandHome } from '#base/home.ts'
 import type { SshTarget } from '#inventory/model.ts'
 import { matchesPatterns } from '../known-hosts/entries.ts'
 
-type Target = Pick<SshTarget, 'host' | 'defaulted'>
+type Target = Pick<SshTarget, 'host' | 'port' | 'defaulted'>
 
 /** Without `ssh`, the configuration is not applied, so a connection could reach another machine or skip a jump host. */
 export async function refuseIgnoredConfig(config: string, target: Target): Promise<void> {
@@ -29,7 +29,7 @@ export function findSettingFor(text: string, target: Target): { keyword: string;
     const name = keyword.toLowerCase()
     if (name === 'host') mayApply = matchesPatterns(patternsIn(value), target.host.toLowerCase())
     else if (name === 'match') mayApply = true
-    else if (mayApply && changesConnection(name, target)) return { keyword, line: index + 1 }
+    else if (mayApply && changesConnection(name, value.trim(), target)) return { keyword, line: index + 1 }
   }
   return undefined
 }
@@ -41,7 +41,8 @@ function patternsIn(value: string): string[] {
     .split(/\s+/)
 }
 
-function changesConnection(keyword: string, { defaulted }: Target): boolean {
+function changesConnection(keyword: string, value: string, { port, defaulted }: Target): boolean {
+  if (keyword === 'port' && value === String(port)) return false
   const key = overriddenBy.get(keyword)
   return key === undefined ? alwaysUsed.has(keyword) : defaulted.includes(key)
 }

@@ -13,7 +13,8 @@ test.each([
   ['Host * !web1\n  ProxyJump gate', undefined],
   ['Host *\n  StrictHostKeyChecking no\n  # HostName old', undefined],
   ['Host web1\n  User overridden', undefined],
+  ['Host *\n  Port 22\r\n', undefined],
   ['', undefined],
 ])('in %j, the setting that may apply to web1 is %s', (text, keyword) => {
-  expect(findSettingFor(text, { host: 'web1', defaulted: ['port', 'jump', 'config'] })?.keyword).toBe(keyword)
+  expect(findSettingFor(text, { host: 'web1', port: 22, defaulted: ['port', 'jump', 'config'] })?.keyword).toBe(keyword)
 })
