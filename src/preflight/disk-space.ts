@@ -57,10 +57,12 @@ export function spaceProblems(
         tried: `stat -f ${path}`,
         next: `mount a disk there, or set ${pathKey(cluster, name, 'data')} to one; only for a throwaway cluster, set it to another directory in memory`,
       }
-      // Another path is the user's choice. An existing cluster must stay repairable.
-      const isNewByDefault =
-        path === systemPaths.data && on.formed === undefined && on.process === undefined && !observed.hasQuorum
-      problems.push(isNewByDefault ? errorOn(name, { ...facts, exitCode: exitCode.refused }) : warningOn(name, facts))
+      // Another path, or a tmpfs mounted just there, is the user's choice. An existing cluster must stay repairable.
+      const isChosen = path !== systemPaths.data || on.mounts.includes(path)
+      const isNew = on.formed === undefined && on.process === undefined && !observed.hasQuorum
+      problems.push(
+        isNew && !isChosen ? errorOn(name, { ...facts, exitCode: exitCode.refused }) : warningOn(name, facts),
+      )
     }
     return problems
   })

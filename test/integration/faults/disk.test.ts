@@ -13,8 +13,6 @@ let site: Site
 beforeAll(async () => {
   await labReset(['node1'])
   site = await newSite({ nodes: ['node1'] })
-  // The disk is a tmpfs, which is refused at the default path.
-  site.edit({ paths: { data: '/var/lib/etcd/data' } })
   return () => site.remove()
 })
 

@@ -304,11 +304,12 @@ describe('up stops before any change because of', () => {
   })
 })
 
-test('a default data directory in memory refuses a new cluster, but not the repair of an existing member', () => {
+test('a default data directory in memory refuses a new cluster, unless it was mounted just there, or the member exists', () => {
   const space = new Map([['/var/lib/etcd', { freeKiB: gibKiB, fileSystem: 'tmpfs' }]])
   const refused = found(plain('node1', { space }))
   expect(refused).toMatchObject([{ error: { code: 'data-in-memory', exitCode: 3 } }])
   expect(refused[0]?.warning).toBeUndefined()
+  expect(found(plain('node1', { space, mounts: ['/var/lib/etcd'] }))).toMatchObject([{ warning: true }])
   const existing = found(plain('node1', { space, formed: host(of, 'node1').formed }), { formed: true })
   expect(existing.filter(({ error }) => error.code === 'data-in-memory')).toMatchObject([{ warning: true }])
 })
