@@ -69,7 +69,7 @@ test('backup now keeps the turns apart', async () => {
 })
 
 test('on a disk that other files fill to 85 %, a host still saves, and keeps only the newest backup', async () => {
-  await hostOutput('node2', `mount -t tmpfs -o size=500m small ${folder}; fallocate -l 425M ${folder}/other`)
+  await hostOutput('node2', `mount -t tmpfs -o size=640m small ${folder}; fallocate -l 544M ${folder}/other`)
   await expectSaved('node2')
   const journal = await expectSaved('node2')
   const left = await hostOutput('node2', `basename -a ${folder}/*/*.db; umount ${folder}`)

@@ -71,7 +71,8 @@ function firstBackup(
 ): EtcdChange[] {
   const hosts = reachedHosts(observed)
   const { timer, service } = jobLayoutOf(cluster)
-  if (formation.kind !== 'formed' || hosts.some(([, on]) => on.files.has(timer) || isRestore(on.operation))) return []
+  const hasTimer = (on: ReachedHost): boolean => on.files.has(timer) && !foreignFiles(cluster, on).includes(timer)
+  if (formation.kind !== 'formed' || hosts.some(([, on]) => hasTimer(on) || isRestore(on.operation))) return []
   const [host] =
     hosts.find(
       ([name, on]) =>
@@ -145,7 +146,7 @@ function removal(
   return {
     what:
       desiredFiles.length === 0
-        ? `remove the timers for backups, and keep those in ${directory}`
+        ? `remove the timers that save backups in ${directory}`
         : `remove the timer for ${jobs.join(' and for ')}`,
     why: 'the timers are no longer needed',
     script: {
