@@ -36,7 +36,10 @@ export function certsExport(name: string, options: ExportOptions): Promise<ExitC
     }
     if (store.isRevoked(leaf.serial)) session.printNote(`${name} is revoked: members reject it`)
     if (options.password !== undefined && options.format !== 'p12')
-      session.printNote('--password has no effect without --format p12: the key is not encrypted')
+      throw usageError(
+        '--password needs --format p12, as the other formats do not encrypt the key',
+        'add --format p12, or leave out --password',
+      )
     if (options.format === 'pem') await exportPem(session, store, leaf, options)
     else if (options.format === 'p12') await exportPkcs12(session, store, leaf, options)
     else await exportSecret(session, store, leaf, options)
