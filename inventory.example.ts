@@ -28,7 +28,7 @@ export default defineInventory({
   },
   // The demo serves the releases there while it runs. Without the demo, start `npm run lab -- serve`.
   binaries: { mirror: 'http://127.0.0.1:22379/v{version}/{file}' },
-  settings: { 'quota-backend-bytes': '2GiB', 'auto-compaction-retention': '1h' },
+  settings: { 'quota-backend-bytes': '2GiB' },
   tls: {
     mode: 'mutual',
     clients: { app: { cn: 'app' } },

@@ -9,6 +9,7 @@ import {
   directories,
   etcdctl,
   discardRollbackFiles,
+  protections,
   rememberFormed,
   reportCluster,
   resetRootPassword,
@@ -42,4 +43,4 @@ export default definePlaybook({
 })
 
 /** `up` and `plan` continue with these, in this order. `etcd-deploy run` uses only the default export of a file. */
-export const followUps = [usersAndRoles, reportCluster, deliveries]
+export const followUps = [usersAndRoles, reportCluster, deliveries, protections]

@@ -26,6 +26,7 @@ export { startBeforeRestart } from '#steps/start.ts'
 export { archiveData, disableMember, removeBackupTimer, removeFiles, stopAll, stopInTurn } from './host-steps.ts'
 export { usersAndRoles } from '#features/auth/follow-up.ts'
 export { reportCluster } from '#features/cluster/report.ts'
+export { protections } from '#features/cluster/protections/follow-up.ts'
 export { deliveries } from '#features/delivery/if-needed.ts'
 
 // With these files, the published `ReachedHost` has the fields of their probes.

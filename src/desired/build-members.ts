@@ -6,6 +6,7 @@ import { deployedUnit } from '#deployed/service/deployed-unit.ts'
 import { etcdctlWrapper } from '#deployed/service/etcdctl-wrapper.ts'
 import { unitText } from '#deployed/service/unit.ts'
 import { thisWriter, writerOf } from '#deployed/service/written-by.ts'
+import { checkAtStart, withValue } from '#etcd/settings/protections.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { peerUrl } from '#inventory/network/urls.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
@@ -24,6 +25,7 @@ import type { Formation } from './formation.ts'
 import { dialedName } from './local-dial.ts'
 import { withOpenLocalhost } from './open-localhost.ts'
 import { admittingPeers } from './peer-port.ts'
+import { currentSettings, pendingProtections, protectedNode } from './protections.ts'
 import { gatewayVariables } from './signed-certificates.ts'
 import type { DesiredMember } from './state.ts'
 
@@ -42,17 +44,27 @@ export interface WorkOut {
   /** The secrets among the files of features, by their paths. */
   secrets?: ReadonlyMap<string, Secret>
   additions?: readonly Additions[]
+  isRestore?: boolean
+  turnsOnProtections?: boolean | undefined
 }
 
 /** Computes the files of each reachable host from the inventory, `pki/` and the facts about the host. */
 export function desiredMembers(input: WorkOut): ReadonlyMap<NodeName, DesiredMember> {
-  const hosts = new Map(reachedHosts(input.observed))
+  const { cluster, observed, formation, turnsOnProtections } = input
+  const hosts = new Map(reachedHosts(observed))
+  const pending =
+    formation.kind === 'bootstrap' || turnsOnProtections === true ? [] : pendingProtections(cluster, observed)
   return new Map(
-    input.cluster.nodes.flatMap((node) => {
-      const host = hosts.get(node.name)
-      return host === undefined
-        ? []
-        : [[node.name, desiredMember(input, withOpenLocalhost(input.cluster, node, host), host)] as const]
+    cluster.nodes.flatMap((declared) => {
+      const host = hosts.get(declared.name)
+      if (host === undefined) return []
+      const node = protectedNode(
+        cluster,
+        withOpenLocalhost(cluster, declared, host),
+        pending,
+        currentSettings(cluster, host),
+      )
+      return [[node.name, desiredMember(input, node, host)] as const]
     }),
   )
 }
@@ -69,6 +81,7 @@ function desiredMember(
     brought,
     secrets = new Map(),
     additions = [],
+    isRestore,
   }: WorkOut,
   node: Node,
   host: ReachedHost,
@@ -94,8 +107,13 @@ function desiredMember(
     deployedUnit: deployedUnit(cluster, node, { systemd: host.systemd, running }),
     before: isTakenOver ? undefined : before,
   }
+  // Members that start together wait 7 s for each other's hashes, in vain. Those of a restore have the same data.
+  const first =
+    isRestore === true
+      ? { ...node, settings: withValue(node.settings, checkAtStart, undefined, cluster.version) }
+      : node
   const env = (state: 'new' | 'existing') =>
-    memberEnv(cluster, admittingPeers(node, all, peerName), {
+    memberEnv(cluster, admittingPeers(state === 'new' ? first : node, all, peerName), {
       state,
       token: formation.token,
       ...(node.name === joins && host.process === undefined && { initialCluster: listedCluster(all, node, observed) }),

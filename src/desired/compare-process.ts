@@ -1,4 +1,5 @@
 import { suggest } from '#base/suggest.ts'
+import { withoutCheckAtStart } from '#etcd/settings/protections.ts'
 import type { ObservedProcess } from '#observe/state.ts'
 import type { DesiredMember } from './state.ts'
 
@@ -23,7 +24,12 @@ const deleted = ' (deleted)'
 /** Listed among the variables if the binary of the running process was replaced. */
 const replacedBinary = 'binary'
 
-export function differencesBetween(a: Readonly<Record<string, string>>, b: Readonly<Record<string, string>>): string[] {
+export function differencesBetween(
+  one: Readonly<Record<string, string>>,
+  other: Readonly<Record<string, string>>,
+): string[] {
+  const a = withoutCheckAtStart(one)
+  const b = withoutCheckAtStart(other)
   const names = new Set([...Object.keys(a), ...Object.keys(b)])
   return [...names].filter((name) => restartsFor.test(name) && a[name] !== b[name]).toSorted()
 }

@@ -23,8 +23,6 @@ export interface ClientProgram {
   /** Matches the prefixes that its role usually has. */
   keys?: RegExp
   compacts?: true
-  /** Its quiet watches need etcd's progress notifications, to resume after a compaction. */
-  needsWatchProgress?: true
   /** Its first release that logs in again when a change of users or roles has outdated its signed token. */
   renewsTokenSince?: string
   /** `endpoints --for` prints these beside the settings. */
@@ -46,7 +44,6 @@ const kubernetes = {
   prefix: '/registry/',
   keys: /^\/registry(\/|$)/,
   compacts: true,
-  needsWatchProgress: true,
 } as const
 
 const table = {

@@ -7,7 +7,7 @@ import { commandTimeout } from '#inventory/timeouts.ts'
 import { readStoredLists, withStoredLists } from './data/stored-member-list.ts'
 import { asFound } from './foreign/as-found.ts'
 import { readHost } from './parse/host.ts'
-import { etcdProbe, hostProbe } from './probe/host.ts'
+import { etcdProbe, hostProbe, peerPortsProbes } from './probe/host.ts'
 import type { ProbeOf } from './probe/parsed.ts'
 import { warnOfSides, withOneSide } from './sides.ts'
 import type { ObservedState } from './state.ts'
@@ -17,6 +17,8 @@ export interface ObserveContext {
   connections: ReadonlyMap<string, Connection>
   emit: Emit
   signal: AbortSignal
+  /** Each host also connects to the peer ports of the others, as etcd notices a cut link only after some seconds. */
+  testsLinks?: true
 }
 
 /** Reads all hosts and members, each host with one command, and then the member lists of stopped members. A host that hangs delays the result by seconds only. */
@@ -25,10 +27,12 @@ export async function observeHosts(
   more: readonly ProbeOf[] = [],
 ): Promise<ObservedState> {
   const moreOf = (host: string) => more.map((of) => of(clusterOn(cluster, host)))
+  const connected = cluster.nodes.filter(({ name }) => context.connections.get(name)?.kind === 'connected')
   const probes = (host: string) => {
     const node = cluster.nodes.find(({ name }) => name === host)
     if (node === undefined) return []
-    return [hostProbe(cluster, node), etcdProbe(cluster, node), ...moreOf(host)]
+    const ofLinks = context.testsLinks === true ? peerPortsProbes({ nodes: connected }, host, undefined) : []
+    return [hostProbe(cluster, node), etcdProbe(cluster, node), ...ofLinks, ...moreOf(host)]
   }
   const timeoutMs = (host: string): number => Math.min(longestMs, commandTimeout(cluster)(host))
   const names = [...context.connections.keys()].filter((name) => cluster.nodes.some((node) => node.name === name))

@@ -4,6 +4,7 @@ import { wordsOf } from '#deployed/service/unit-lines.ts'
 import { refusalOn, noteOn, type Problem } from '#engine/problem.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
 import { judgeForeignSetting } from '#etcd/settings/foreign-setting.ts'
+import { withProtections } from '#etcd/settings/protections.ts'
 import type { Cluster, HostCluster, Node } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import {
@@ -67,7 +68,12 @@ function problemsOf({ service }: Cluster, { name }: Node, { path, what, why, nex
 /** The variables in the member's settings file that the next version of the file will still have. */
 function ownVariables(cluster: HostCluster, node: Node, on: ReachedHost): Readonly<Record<string, string>> {
   const architecture = on.architecture ?? 'amd64'
-  const { text } = memberEnv(cluster, node, { state: 'existing', token: '', architecture, unit: '', trust: [] })
+  const settings = withProtections(node.settings, cluster.version)
+  const { text } = memberEnv(
+    cluster,
+    { ...node, settings },
+    { state: 'existing', token: '', architecture, unit: '', trust: [] },
+  )
   const desired = envValues(text)
   const file = on.files.get(layoutOf(cluster).env)?.text
   if (file === undefined) return desired

@@ -6,7 +6,15 @@ import { fileURLToPath } from 'node:url'
 import { run } from '../lab/process.ts'
 
 /** These commits count as releases, and everything made for them must still work. */
-export const releasedCommits = ['44f7c1b', '5dedf8e5', '169a8b24', '70f5f020', 'ea3565b5', '7cb0582a'] as const
+export const releasedCommits = [
+  '44f7c1b',
+  '5dedf8e5',
+  '169a8b24',
+  '70f5f020',
+  'ea3565b5',
+  '7cb0582a',
+  'a003220e',
+] as const
 export type ReleasedCommit = (typeof releasedCommits)[number]
 
 const repository = fileURLToPath(new URL('../..', import.meta.url))

@@ -3,4 +3,5 @@ import { addCluster } from './cli.ts'
 
 export const cluster: Feature = {
   commands: [addCluster],
+  status: async () => [(await import('./protections/status.ts')).turnedOffSection],
 }

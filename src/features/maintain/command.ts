@@ -91,7 +91,7 @@ async function maintainCluster(
     if (options.trySigner === true) await proveSigner(session, store, before)
     for (const line of lines) emit({ type: 'note', message: `due: ${line}` })
     if (lines.length === 0) emit({ type: 'note', message: 'nothing is due' })
-    return report(session, options, due, { ...before, cluster, local, store, left: due })
+    return report(session, options, due, { ...before, cluster, local, left: due })
   }
 
   const record = async (result: LastRun['result']): Promise<void> => {
@@ -112,7 +112,7 @@ async function maintainCluster(
   // The run does not fail if certificates wait for a person to sign them or to update `tls.signer`.
   const requests = errors.filter(({ code }) => code === 'certificates-requested')
   const [failure, ...further] = errors.filter((error) => !requests.includes(error) && error.code !== 'signer-outdated')
-  const facts = { ...after, cluster, local, store: await formedStore(session) }
+  const facts = { ...after, cluster, local }
   const code = report(session, options, due, facts, [...requests, ...further].flatMap(asFindings))
   await record(failure !== undefined ? 'failed' : code === exitCode.done ? 'done' : 'attention')
   if (failure !== undefined) throw failure

@@ -1,12 +1,8 @@
 import { warningOf } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { checkDefrag, mostlyUnused } from '#features/space/api.ts'
-import { problemLines, type ClusterStatus, type CurrentStatus } from '#features/status/api.ts'
+import { exitCodeFor, problemLines, type ClusterStatus, type CurrentStatus } from '#features/status/api.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { certificateAtClient } from '#pki/certificate-at-client.ts'
-import { isInLastThird, daysLeft } from '#pki/reissue.ts'
-import type { PkiStore } from '#pki/store.ts'
-import { quotaProblems } from '#preflight/quota.ts'
 import { releaseProblems } from '#preflight/releases/problems.ts'
 import { describeSame } from '#session/applied.ts'
 import { noColors } from '#ui/colors.ts'
@@ -25,47 +21,33 @@ export interface Facts extends CurrentStatus {
   /** The inventory that was applied last, and the local one. */
   cluster: Cluster
   local: Cluster
-  store: PkiStore
   /** The work that a dry run leaves, which needs no person. */
   left?: Due
 }
 
+/** Returns what gives `status` an exit code, and what only `maintain` can know. */
 export function findingsOf(facts: Facts): MaintainFinding[] {
-  const { cluster, observed } = facts
-  const problems = [
-    ...quotaProblems(cluster, observed),
-    ...cluster.nodes.flatMap(({ name }) => checkDefrag(cluster, name, observed)),
-  ]
-  return [
-    ...(cluster.pki.signer?.unusable === undefined ? [] : [cluster.pki.signer.unusable]),
-    ...ofStatus(facts),
-    ...notApplied(facts),
-    ...problems.map(({ error }) => warningOf(error)),
-    ...notDefragmented(facts),
-    ...endingCa(facts),
-    ...notDelivered(facts),
-  ]
+  const { unusable } = facts.cluster.pki.signer ?? {}
+  return [...(unusable === undefined ? [] : [unusable]), ...ofStatus(facts), ...notApplied(facts)]
 }
 
 /** These warnings leave the exit code at 0, as in `status`: a team may have reasons to keep a release for months. */
-export function lastingWarnings({ cluster, observed }: Facts): MaintainFinding[] {
-  return releaseProblems(cluster.version, observed, cluster.auth).map(({ error }) => warningOf(error))
+export function lastingWarnings(facts: Facts): MaintainFinding[] {
+  const { cluster, observed } = facts
+  const problems = [
+    ...releaseProblems(cluster.version, observed, cluster.auth),
+    ...cluster.nodes.flatMap(({ name }) => checkDefrag(cluster, name, observed)),
+  ]
+  return [...problems.map(({ error }) => warningOf(error)), ...notDefragmented(facts)]
 }
 
-/**
- * Returns the findings that decide the exit code of `status`, and those in `alsoReported`. Other warnings, such as a
- * slow disk, may last for years, and would be reported every night.
- */
+/** Leaves out the notes of `status`. One about a slow disk may last for years, and would be reported every night. */
 function ofStatus({ status, sections, left }: Facts): MaintainFinding[] {
-  const lines = problemLines(withoutDueDeliveries(withoutUncheckedPasswords(status), left), noColors, sections)
-  const { notSeen } = status.drift
-  const warnings = status.warnings.filter(
-    ({ code = '', isError, needsAttention }) =>
-      alsoReported.has(code) || ((isError ?? needsAttention) === true && !endedByThisRun.has(code)),
-  )
+  const warnings = status.warnings.filter(({ code = '', severity }) => severity !== 'note' && !endedByThisRun.has(code))
+  const remaining = { ...withoutDueDeliveries(withoutUncheckedPasswords(status), left), warnings }
+  if (exitCodeFor(remaining, sections) === 0) return []
   return [
-    ...fromLines(lines),
-    ...(notSeen === null ? [] : [{ message: `drift could not be checked: ${notSeen}`, next: [] }]),
+    ...fromLines(problemLines(remaining, noColors, sections)),
     ...warnings.map(({ code, host, message, next }) => ({ code, host: host ?? undefined, message, next })),
   ]
 }
@@ -87,7 +69,6 @@ function withoutDueDeliveries(status: ClusterStatus, left: Due | undefined): Clu
   return { ...status, ...(deliveries && { deliveries }) }
 }
 
-const alsoReported = new Set(['disk-full', 'backup-suspect', 'certificates-revoked'])
 const endedByThisRun = new Set(['maintain-stopped', 'maintain-failed'])
 
 /** `status` marks the first line of a problem, and indents the others. */
@@ -122,41 +103,4 @@ function notDefragmented({ observed, left }: Facts): MaintainFinding[] {
       next: [`to return it to the disk: ${suggest`space --reclaim`}`],
     },
   ]
-}
-
-/** Reports an expiring CA earlier than `status` does, because all clients must get the next CA before the expiry. */
-function endingCa({ cluster, store, status }: Facts): MaintainFinding[] {
-  const now = new Date(status.time)
-  const isReported = store.next !== undefined || status.certificatesDue.some(({ use }) => use === 'CA')
-  const ca = store.expiringCa()
-  if (cluster.tls.mode === 'off' || isReported || daysLeft(ca, now) >= 120 || !isInLastThird(ca, now)) return []
-  return [
-    {
-      code: 'ca-expiring',
-      message: `the CA expires on ${dayOf(ca.notAfter)}, and all certificates with it`,
-      next: [`replace it: ${suggest`rotate-certs --ca`}`],
-    },
-  ]
-}
-
-/** Reports expiring client certificates that `maintain` cannot deliver, earlier than `status` does. */
-function notDelivered({ store, status }: Facts): MaintainFinding[] {
-  return (status.clientCertificates ?? []).flatMap(({ client, due, next }) => {
-    const certificate = certificateAtClient(store, client)?.certificate
-    if (due || certificate === undefined || !isInLastThird(certificate, new Date(status.time))) return []
-    return [
-      {
-        code: 'client-not-delivered',
-        message: `the client certificate of ${client} expires on ${dayOf(certificate.notAfter)}, and maintain cannot deliver the next one`,
-        next: [
-          `write it, and copy it to the client: ${next}`,
-          `or let maintain deliver it: set tls.clients.${client}.deliver`,
-        ],
-      },
-    ]
-  })
-}
-
-function dayOf(date: Date): string {
-  return date.toISOString().slice(0, 10)
 }

@@ -2,4 +2,5 @@
 export { currentStatus, type CurrentStatus } from './current.ts'
 export { historyGrows } from './history.ts'
 export type { ClusterStatus } from './model.ts'
+export { exitCodeFor } from './evaluate.ts'
 export { problemLines } from './text/status-text.ts'

@@ -1,4 +1,4 @@
-import { suggestionsIn, type Suggesting } from '#base/suggest.ts'
+import { suggest, suggestionsIn, type Suggesting } from '#base/suggest.ts'
 import { failuresSurvived, neededForLinks, quorumOf, type Voter } from '#etcd/quorum.ts'
 import { quotaOf } from '#etcd/quota.ts'
 import type { Cluster } from '#inventory/model.ts'
@@ -13,7 +13,7 @@ import { isRestore } from '#preflight/typed-operation.ts'
 import type { StatusSection, StatusWarning } from '#session/status-section.ts'
 import { noColors } from '#ui/colors.ts'
 import { judge, votes, type Judged } from './health.ts'
-import { brokenLinks, links, withoutFutileRestart } from './links.ts'
+import { blockedLinks, brokenLinks, links, withoutFutileRestart } from './links.ts'
 import { loginWarnings } from './login.ts'
 import { memberReadings, type MemberReading } from './member-reading.ts'
 import type { BrokenLink, ClusterStatus, DriftStatus, MemberStatus, QuorumStatus, SectionsJson } from './model.ts'
@@ -33,12 +33,24 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     term: highest(readings.map(({ status }) => status?.raftTerm)),
     revision: highest(readings.map(({ status }) => status?.revision)),
   }
-  const members = judged.map(({ member, verdict }) => memberStatus(reading, readings, { member, verdict, ...whole }))
+  const failed = failedLinks(cluster, reading.observed)
+  const blocked = blockedLinks(failed)
+  const members = judged.map(({ member, verdict }) =>
+    memberStatus(reading, { member, verdict, ...whole }, links(reading, member, readings, blocked)),
+  )
   const clusterId = readings.map((member) => member.status?.clusterId).find((id) => id !== undefined)
-  const broken = brokenLinks(members.filter(({ name }) => reached(reading.observed, name)?.apart === undefined))
+  const broken = brokenLinks(
+    members.filter(({ name }) => reached(reading.observed, name)?.apart === undefined),
+    blocked,
+  )
   const parts = sections.map((section) => section.evaluate({ ...reading, clusterId }, reading.ofSections?.get(section)))
   const logins = loginWarnings(reading)
-  const warnings = [...logins, ...reading.warnings, ...parts.flatMap((part) => part.warnings ?? [])]
+  const warnings = [
+    ...logins,
+    ...reading.warnings,
+    ...(logins.length === 0 ? unreadAlarms(reading, members) : []),
+    ...parts.flatMap((part) => part.warnings ?? []),
+  ]
   const status = {
     v: 1 as const,
     type: 'status' as const,
@@ -47,7 +59,7 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     clusterId: clusterId ?? null,
     deployed: isDeployed(reading),
     ...sidesStatus(reading),
-    quorum: quorumStatus(judged, [...broken, ...failedLinks(cluster, reading.observed)], reading.recordedVoters),
+    quorum: quorumStatus(judged, [...broken, ...failed], reading.recordedVoters),
     raftTerm: numberOrNull(whole.term),
     revision: numberOrNull(whole.revision),
     members: members.map((member) => withoutFutileRestart(member, broken)),
@@ -67,6 +79,21 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     warnings: warnings.map(warningJson),
   }
   return { ...status, ...adviceOf(status, sections), exitCode: exitCodeFor(status, sections) }
+}
+
+/** If a member is not healthy, that already explains why there is no list. */
+function unreadAlarms({ asked }: StatusReading, members: readonly MemberStatus[]): StatusWarning[] {
+  if (asked?.alarms !== undefined || members.some(({ health }) => health !== 'healthy')) return []
+  const message = "etcd's alarms could not be read, so it is unknown whether the cluster accepts writes"
+  return [
+    {
+      host: undefined,
+      code: 'alarms-unread',
+      message,
+      next: [`to find the cause: ${suggest`diagnose`}`],
+      severity: 'attention',
+    },
+  ]
 }
 
 function warningJson(warning: StatusWarning): ClusterStatus['warnings'][number] {
@@ -117,8 +144,8 @@ interface Whole {
 
 function memberStatus(
   reading: StatusReading,
-  all: readonly MemberReading[],
   { member, verdict, index, term }: Whole & { member: MemberReading; verdict: Judged },
+  peerLinks: Pick<MemberStatus, 'links' | 'linksNotSeen'>,
 ): MemberStatus {
   const { cluster, now } = reading
   const { name } = member
@@ -134,7 +161,7 @@ function memberStatus(
     db: database(member),
     alarms: member.alarms?.map((kind) => alarmStatus(kind, cluster)) ?? null,
     raft: raft(member, index),
-    ...links(reading, member, all),
+    ...peerLinks,
     upSeconds: upSeconds(member, now),
     certificates: memberCertificates(reading, name),
   }
@@ -206,7 +233,7 @@ function numberOrNull(value: bigint | undefined): number | null {
 }
 
 /** Returns 1 if something is broken, and 4 if it only needs attention, such as drift or an unfinished operation. */
-function exitCodeFor(
+export function exitCodeFor(
   status: Omit<ClusterStatus, 'exitCode'>,
   sections: readonly StatusSection[],
 ): ClusterStatus['exitCode'] {

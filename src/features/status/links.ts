@@ -1,5 +1,6 @@
 import { suggest } from '#base/suggest.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
+import type { FailedLink } from '#observe/network/failed-links.ts'
 import { isConnectedTo } from '#observe/network/peer-connections.ts'
 import { apartText } from '#observe/sides.ts'
 import type { MemberReading } from './member-reading.ts'
@@ -14,6 +15,7 @@ export function links(
   { cluster, rejected = [] }: Pick<StatusReading, 'cluster' | 'rejected'>,
   member: MemberReading,
   all: readonly MemberReading[],
+  blocked: readonly Link[],
 ): Pick<MemberStatus, 'links' | 'linksNotSeen'> {
   const { metrics, status } = member
   if (member.host?.apart !== undefined) return { links: null, linksNotSeen: apartText }
@@ -29,9 +31,10 @@ export function links(
   // After a short break, etcd counts a peer as inactive until it connects to it again, although the other connections
   // work. But a peer may take 10 s to reject a connection, which then looks like a working one.
   const isRejected = rejected.some((each) => each.member === member.name)
-  const up = ({ entry }: MemberReading): boolean =>
-    (metrics.activePeers.get(entry?.id ?? '') ?? 0) > 0 ||
-    (!isRejected && isConnectedTo(cluster, member.host, entry?.peerUrls ?? []))
+  const up = ({ entry, name }: MemberReading): boolean =>
+    !blocked.some(({ from, to }) => from === member.name && to === name) &&
+    ((metrics.activePeers.get(entry?.id ?? '') ?? 0) > 0 ||
+      (!isRejected && isConnectedTo(cluster, member.host, entry?.peerUrls ?? [])))
   // A member of another cluster accepts connections, but rejects every message.
   return {
     links: others.map((other) => ({ to: other.name, up: other.host?.apart === undefined && up(other) })),
@@ -39,10 +42,21 @@ export function links(
   }
 }
 
-export function brokenLinks(members: readonly Pick<MemberStatus, 'name' | 'links' | 'health'>[]): BrokenLink[] {
+/** The links on which a new connection has failed in this run. etcd's metric shows them as up for some more seconds. */
+export function blockedLinks(failed: readonly FailedLink[]): Link[] {
+  return failed.filter(({ cause }) => cause !== 'no connection' && cause !== 'unresolved' && cause !== 'wrong name')
+}
+
+type Link = Pick<BrokenLink, 'from' | 'to'>
+
+/** A blocked link counts also if the metrics of its member could not be read. */
+export function brokenLinks(
+  members: readonly Pick<MemberStatus, 'name' | 'links' | 'health'>[],
+  blocked: readonly Link[],
+): BrokenLink[] {
   const running = new Map(members.filter(({ health }) => runs.has(health)).map((member) => [member.name, member]))
   return [...running.values()].flatMap(({ name, links: own }) =>
-    (own ?? []).flatMap(({ to, up }) => {
+    (own ?? blocked.filter(({ from }) => from === name).map(({ to }) => ({ to, up: false }))).flatMap(({ to, up }) => {
       const other = running.get(to)
       if (up || other === undefined) return []
       return [{ from: name, to, otherWay: other.links?.find((link) => link.to === name)?.up ?? null }]

@@ -57,8 +57,8 @@ export interface ClusterStatus extends SectionsJson, Suggesting {
     needsAttention?: true
   }[]
   /**
-   * The exit code of the command. 0 means healthy, and 1 that something is broken. 4 means drift, an unfinished
-   * operation, an expiring certificate, a full disk or a problem with backups.
+   * The exit code of the command. 0 means healthy, and 1 that something is broken. 4 means that an outage or a
+   * loss follows if nobody acts, or that a check of that kind could not run.
    */
   exitCode: 0 | 1 | 4
 }
@@ -82,6 +82,8 @@ export interface SectionsJson {
   journal?: JournalStatus
   /** Users and roles. Absent if the inventory has no `auth`. */
   auth?: AuthStatus
+  /** The protections that the inventory turns off, such as TLS or compaction. Absent if there are none. */
+  turnedOff?: string[]
   /** The runs of `maintain`. Absent if the hosts know of none, unless a signer decides the lifetimes. */
   maintenance?: MaintenanceStatus
 }

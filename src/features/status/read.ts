@@ -50,7 +50,7 @@ import { observeDrift, currentStage, type ObservedDrift, type OperationProgress 
 import { downgradeWarnings } from './enabled-downgrade.ts'
 import { historyWarnings } from './history.ts'
 import { urlsToAsk } from './member-reading.ts'
-import { readPeerNames } from './peer-names.ts'
+import { peerNameWarnings } from './peer-names.ts'
 import type { StatusReading } from './reading.ts'
 import { recordedVoters } from './recorded-voters.ts'
 import { readEarly, readSections, type SectionReadings } from './sections.ts'
@@ -70,7 +70,7 @@ export async function readStatus(
   const { pki, ofPki } = await readPki(session.state)
   const ended = endedMembersOf(session.cluster, pki)
   const [{ cluster, observed: first }, wire, operation, ofMachines, early] = await Promise.all([
-    observeMembers(session),
+    observeMembers({ ...session, testsLinks: true }),
     observeWires(session, wireCredentials(session.cluster, pki)),
     session.state.record.read(),
     readMachines(),
@@ -87,7 +87,7 @@ export async function readStatus(
   const context = { ...session, cluster }
   const { unfinished, observed, provider, progress } = await duringOperation(context, first, { operation, pki })
   const stalled = stalledRemoval(cluster, unfinished, observed)
-  const [asked, journals, rejected, ofHosts, endedStates, drift, live, known, names] = await Promise.all([
+  const [asked, journals, rejected, ofHosts, endedStates, drift, live, known] = await Promise.all([
     ask(context, observed, ended),
     readJournals(context, observed),
     readRejectedSources(context, observed, wire),
@@ -106,7 +106,6 @@ export async function readStatus(
       ),
     unfinished && liveRun({ ...session, fence: { dir: layoutOf(cluster).lockDir, holder: '' } }),
     unfinished === undefined ? membersWithoutQuorum(context, observed) : undefined,
-    readPeerNames(context, observed),
   ])
   // These operations change the members before their record in `pki/`.
   const changesMembers = operationNodes(unfinished).length > 0 || isRestore(unfinished)
@@ -126,11 +125,11 @@ export async function readStatus(
   const ofEnded = ended.flatMap((member) => endedWarnings(cluster, member, endedStates?.get(member), asked))
   const local = hasEndedElsewhere(observed, operation) ? undefined : operation
   const allWarnings = [
-    ...(ofPki.length > 0 ? ofPki : missingPkiWarnings(drift)),
+    ...(ofPki.length > 0 ? ofPki : uncheckedDrift(drift)),
     ...warnings.map(statusWarning),
     ...downgradeWarnings(cluster, observed, unfinished),
     ...ofEnded,
-    ...names,
+    ...peerNameWarnings(cluster, observed),
   ]
   return {
     cluster,
@@ -164,11 +163,13 @@ function namesDeletedData(drift: ObservedDrift): boolean {
   return drift.kind === 'seen' && drift.refused.some(({ code }) => code === 'data-deleted')
 }
 
-function missingPkiWarnings(drift: ObservedDrift): StatusWarning[] {
-  if (drift.kind !== 'not-seen' || drift.cause?.code !== 'pki-missing') return []
-  const { code, next } = drift.cause
+/** A check that could not run needs a person, like one that has failed. */
+function uncheckedDrift(drift: ObservedDrift): StatusWarning[] {
+  if (drift.kind !== 'not-seen' || drift.cause === undefined) return []
+  const warning = statusWarning({ error: drift.cause })
+  if (drift.cause.code !== 'pki-missing') return [warning]
   const message = 'this controller has no pki/, so it can check neither the drift nor the certificates of clients'
-  return [{ host: undefined, code, message, next, severity: 'attention' }]
+  return [{ ...warning, host: undefined, message }]
 }
 
 /** Checks the hosts as part of the unfinished operation. Otherwise its refusal of other commands would count as drift. */
@@ -179,12 +180,14 @@ async function duringOperation(
 ) {
   const { cluster, emit, signal, state } = context
   const unfinished = unfinishedOperation(first, operation)
-  const own = unfinished === undefined ? {} : { operation: unfinished.name }
   const known = unfinished === undefined ? undefined : await knownOperation(unfinished)
   // The stage of an operation may depend on data that only its own probes read.
   const probes = known?.running.probes
-  const observed = probes === undefined ? first : await observeHosts(context, probes)
-  const options = { cluster, emit, signal, scope: wholeInventory, recorded: operation, ...own, ...known?.running }
+  const observed = probes === undefined ? first : await observeHosts({ ...context, testsLinks: true }, probes)
+  // The drift includes the restarts with which `up` ends.
+  const change =
+    unfinished === undefined ? { turnsOnProtections: true } : { operation: unfinished.name, ...known?.running }
+  const options = { cluster, emit, signal, scope: wholeInventory, recorded: operation, ...change }
   const provider = pki === undefined ? new EtcdProvider(options, state) : await EtcdProvider.open(options, state)
   return { unfinished, observed, provider, progress: known && (await progressIn(provider, known, observed)) }
 }

@@ -8,7 +8,7 @@ import { joiningUpgrade } from './joining.ts'
 import { upgradeProbe } from './probe.ts'
 import { releaseOf, wayRecorded } from './upgrade-path.ts'
 
-export const upgrading: ClusterChange = { mixesReleases: true, probes: [upgradeProbe] }
+export const upgrading: ClusterChange = { mixesReleases: true, turnsOnProtections: true, probes: [upgradeProbe] }
 
 export const recordedUpgrade = {
   stages: async (record) => {

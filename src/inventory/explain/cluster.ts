@@ -21,7 +21,7 @@ export function explain(cluster: Cluster, raw: unknown, source: string): Explain
     ...(cluster.state ? values(find, ['state'], { passphrase: secretText(cluster.state.passphrase) }) : []),
     ...plainValues(find, 'inventory', cluster, []),
     ...values(find, ['ssh'], { concurrency: cluster.concurrency }),
-    ...cluster.nodes.flatMap((node) => explainNode(node, find)),
+    ...cluster.nodes.flatMap((node) => explainNode(node, cluster.version, find)),
   ]
 }
 

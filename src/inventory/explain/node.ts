@@ -1,11 +1,12 @@
 import { placeText } from '#base/place-text.ts'
+import { withProtections } from '#etcd/settings/protections.ts'
 import type { Node, SshKey, SshTarget } from '../model.ts'
 import type { Path } from '../schema-keys.ts'
 import { explained, plainValues, secretText, values, type Explained } from './entry.ts'
 import type { FindOrigin, Origin } from './origin.ts'
 
 /** Explains the values of one node, including those from the inventory's `ssh` and `settings`. */
-export function explainNode(node: Node, find: FindOrigin): Explained[] {
+export function explainNode(node: Node, version: string, find: FindOrigin): Explained[] {
   const at = ['nodes', node.name]
   const address = [...at, 'address']
   const clientAddress = [...at, 'client', 'address']
@@ -18,7 +19,7 @@ export function explainNode(node: Node, find: FindOrigin): Explained[] {
       explained(find, [...at, kind, 'listen'], listen, listen === reached ? [[...at, kind, 'address'], address] : []),
     ]
   }
-  const settings = Object.entries(node.settings).map(([flag, value]) =>
+  const settings = Object.entries(withProtections(node.settings, version)).map(([flag, value]) =>
     explained(find, [...at, 'settings', flag], value, [['settings', flag]]),
   )
   return [

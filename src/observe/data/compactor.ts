@@ -2,6 +2,7 @@ import { shellFile } from '#base/shell-file.ts'
 import { suggest } from '#base/suggest.ts'
 import { hostOf } from '#engine/observe.ts'
 import { runScript } from '#engine/run-script.ts'
+import { compaction, isOn, protectionSettings } from '#etcd/settings/protections.ts'
 import { memberToAsk } from '../ask-cluster.ts'
 import { memberAccess } from '../etcdctl-shell.ts'
 import type { ObserveContext } from '../hosts.ts'
@@ -31,7 +32,7 @@ const apiserverKey = 'compact_rev_key'
 
 /** Whether a member with this environment compacts by itself. `0` and `0s` switch it off. */
 export function compactsItself(environment: Readonly<Record<string, string>> | undefined): boolean {
-  return /[1-9]/.test(environment?.['ETCD_AUTO_COMPACTION_RETENTION'] ?? '')
+  return isOn(compaction, protectionSettings(environment ?? {}))
 }
 
 export function retentionAdvice(): string {

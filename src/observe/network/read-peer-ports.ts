@@ -6,16 +6,12 @@ import { readPeerPorts } from '../parse/network.ts'
 import { peerPortsProbes } from '../probe/host.ts'
 import { reachedHosts, withHost, type ObservedState } from '../state.ts'
 
-/**
- * Adds whether each host reaches the peer ports of the others, with one command on each. `names` only resolves their
- * names, as etcd logs a warning for each connection without a handshake.
- */
+/** Adds whether each host reaches the peer ports of the others, with one command on each. */
 export async function withPeerPorts(
   { cluster, connections, signal }: Pick<ObserveContext, 'cluster' | 'connections' | 'signal'>,
   observed: ObservedState,
-  mode: 'ports' | 'names' = 'ports',
 ): Promise<ObservedState> {
-  const probes = (host: string): Probe[] => peerPortsProbes(cluster, host, observed, mode)
+  const probes = (host: string): Probe[] => peerPortsProbes(cluster, host, observed)
   const hosts = reachedHosts(observed).flatMap(([host]) => (probes(host).length > 0 ? host : []))
   const { concurrency } = cluster
   const observer = { connections, signal, concurrency, probes, timeoutMs: commandTimeout(cluster), emit: () => {} }

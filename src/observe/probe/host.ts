@@ -1,5 +1,3 @@
-import { isIP } from 'node:net'
-
 import { shellFile } from '#base/shell-file.ts'
 import { featureFiles, pathsOf, type FeatureFile } from '#deployed/feature-files.ts'
 import { layoutOf, possibleWrappers, rollbackDirs } from '#deployed/layout.ts'
@@ -165,16 +163,13 @@ export function peersProbe(cluster: Cluster, node: Node): Probe {
 
 /** Checks the links for the quorum check. Leaves out unreachable hosts, as they do not count, and would cost a timeout. */
 export function peerPortsProbes(
-  { nodes }: Cluster,
+  { nodes }: Pick<Cluster, 'nodes'>,
   host: NodeName,
   before: ObservedState | undefined,
-  mode: 'ports' | 'names' = 'ports',
 ): Probe[] {
-  const others = nodes
-    .filter(({ name }) => name !== host && before?.hosts.get(name)?.kind !== 'unreachable')
-    .filter(({ peer }) => mode === 'ports' || isIP(peer.address) === 0)
+  const others = nodes.filter(({ name }) => name !== host && before?.hosts.get(name)?.kind !== 'unreachable')
   const isNeeded = others.length > 0 && nodes.some(({ name }) => name === host)
-  return isNeeded ? [{ name: 'peer-ports', script: peersScriptFor(mode, others) }] : []
+  return isNeeded ? [{ name: 'peer-ports', script: peersScriptFor('ports', others) }] : []
 }
 
 export interface NamedPort {
@@ -183,7 +178,7 @@ export interface NamedPort {
   port: number
 }
 
-type PortsMode = 'names' | 'ports' | 'all'
+type PortsMode = 'ports' | 'all'
 
 export function portsScript(mode: PortsMode, ports: readonly NamedPort[]): Script {
   return {

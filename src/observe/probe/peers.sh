@@ -1,5 +1,5 @@
-# Arguments: the mode, then name, peer address and peer port of each other member. `names` only resolves the names, `ports` also
-# connects, and `all` also reads the firewall.
+# Arguments: the mode, then name, peer address and peer port of each other member. `ports` resolves the names and connects,
+# and `all` also reads the firewall.
 . ../network/read-firewall.sh
 mode=$1; shift
 connect() {
@@ -16,7 +16,7 @@ probe() {
     found=$(timeout 5 getent ahosts "$2") || { echo "$1 unresolved"; return 0; }
     echo "$1 resolves ${found%%[[:space:]]*}" ;;
   esac
-  [ "$mode" != names ] && command -v bash >/dev/null || return 0
+  command -v bash >/dev/null || return 0
   connect "$2" "$3"
   # One slow moment of a busy host must not end a rolling restart.
   [ "$mode $code" != 'ports 124' ] || connect "$2" "$3"

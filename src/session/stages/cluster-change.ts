@@ -20,6 +20,8 @@ export interface ClusterChange {
   operation?: string | readonly string[]
   /** Members may run other releases than the inventory names. */
   mixesReleases?: true
+  /** The command has compared the members and saved a snapshot, so they may get the protections that they lack. */
+  turnsOnProtections?: boolean
 
   /** Returns the cluster that the probes and checks of the whole run use, if it is not that of the inventory. */
   clusterDuring?(cluster: Cluster): Cluster

@@ -215,6 +215,8 @@ export class EtcdProvider implements ClusterProvider {
       brought: binaries === 'not-at-hand' ? undefined : binaries,
       secrets: await this.#secrets(),
       additions,
+      isRestore,
+      turnsOnProtections: this.#options.turnsOnProtections,
     })
     return {
       cluster,

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs'
 import { afterEach, expect, test, vi } from 'vitest'
 
 import { atLeast } from '#etcd/releases/versions.ts'
-import { initialSettings } from '#features/cluster/init/settings.ts'
 import type { ClusterStatus } from '#features/status/model.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
@@ -43,7 +42,7 @@ for (const version of cases(['3.6.18'], ['3.4.23', '3.5.30', '3.7.5']))
     // The periodic check misses the damage after a compaction of all revisions, which the other check needs.
     const compacts = atLeast(version, '3.6')
     const settings = compacts
-      ? ({ 'feature-gates': { CompactHashCheck: true }, 'compact-hash-check-time': '2s' } as const)
+      ? ({ 'compact-hash-check-time': '2s' } as const)
       : ({ 'experimental-corrupt-check-time': '2s' } as const)
     site = await newCluster(hosts, { version, settings })
     await writeRightValue()
@@ -92,8 +91,8 @@ if (!isReleaseRun)
   })
 
 if (!isReleaseRun)
-  test('with the settings of init, a damaged member does not start', long, async () => {
-    site = await newCluster(hosts, { settings: initialSettings('3.6.18') })
+  test('by default, a damaged member does not start', long, async () => {
+    site = await newCluster(hosts)
     const recorder = await startRecorder({ writers: 2, rate: 0.1, ...(await clientsOf(site)) })
     const whileWriting = await deepStatus()
     await recorder.stop()

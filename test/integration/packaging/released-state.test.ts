@@ -93,7 +93,7 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.0.0 with all that it 
     const second = folderOf('second')
     await expectDone(runIn(second, ['state', 'fetch', `deploy@${labHost(host).address}`, '--key', stateFiles.key]))
     await finishRotation(second)
-    await expectDone(runIn(second, ['up']))
+    await expectDone(runIn(second, ['up', '--allow-downtime']))
     const up = await runIn(site.folder, ['up'])
     expect([up.code, summaryOf(up).changed], eventText(up)).toEqual([0, []])
     await expectLogin(await tlsOf(site, 'db'))
@@ -169,7 +169,7 @@ test.runIf(await hasReleasedCommits())(
     await expectDone(present.run('rotate-certs', { env }))
     await expectDone(earlier.run('rotate-certs', { env, program: old.program }))
     // The first `up` of this release updates the files that 1.1.0 has written on the host.
-    await expectDone(present.run('up', { env }))
+    await expectDone(present.run(['up', '--allow-downtime'], { env }))
     await expectDone(present.run('rotate-certs', { env }))
     // The hosts have the file that this controller knows, so it needs no passphrase to change nothing.
     for (const command of ['up', 'upgrade', ['adopt', '--convert']]) await expectDone(present.run(command))

@@ -16,8 +16,8 @@ import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { ageCertificates } from '../maintain/age-certificates.ts'
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
 import { exportClient } from '../support/export-client.ts'
-import { eventsOf, expectDone, eventText } from '../support/run-events.ts'
-import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
+import { eventsOf, expectDone, eventText, stoppedMembers } from '../support/run-events.ts'
+import { differing, servedSerials } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
 import { cases } from '../support/tier.ts'
@@ -81,25 +81,28 @@ describe.runIf(await hasReleasedCommits()).each(commits)('release %s', (commit) 
     return found
   }
 
-  test('up leaves the members of a cluster of the release running', { timeout: 180_000 }, async () => {
-    const up = await released('up')
-    expect(up.code, eventText(up)).toBe(0)
-    printed.set('up', keysPrinted(up))
-    await hostOutput('node1', 'etcdctl put kept before')
-    await expectDone(released(['snapshot save', snapshot]))
-    if (hasBackups) await expectDone(released('backup now'))
-    await hostOutput('node1', 'etcdctl put kept after')
-    for (const [command, keys] of await answersOf(old.program)) printed.set(command, keys)
+  test(
+    'up restarts each member of a cluster of the release once, and no client notices',
+    { timeout: 180_000 },
+    async () => {
+      const up = await released('up')
+      expect(up.code, eventText(up)).toBe(0)
+      printed.set('up', keysPrinted(up))
+      await hostOutput('node1', 'etcdctl put kept before')
+      await expectDone(released(['snapshot save', snapshot]))
+      if (hasBackups) await expectDone(released('backup now'))
+      await hostOutput('node1', 'etcdctl put kept after')
+      for (const [command, keys] of await answersOf(old.program)) printed.set(command, keys)
 
-    const before = await startTimes(hosts)
-    const recorder = await startRecorder(await clientsOf(site))
-    const again = await site.run('up')
-    expect(again.code, eventText(again)).toBe(0)
-    const report = await recorder.stop()
-    expect(await hostOutput('node1', 'ls /var/backups/etcd/*/'), 'the first backup').toContain('-node1.db')
-    expectUnharmed(report, { longestGapMs: 1000 + report.ownStallMs })
-    expect(await startTimes(hosts)).toEqual(before)
-  })
+      const recorder = await startRecorder(await clientsOf(site))
+      const again = await site.run('up')
+      expect(again.code, eventText(again)).toBe(0)
+      const report = await recorder.stop()
+      expect(await hostOutput('node1', 'ls /var/backups/etcd/*/'), 'the first backup').toContain('-node1.db')
+      expectUnharmed(report)
+      expect(stoppedMembers(again).toSorted()).toEqual(hosts)
+    },
+  )
 
   test('that up has made the certificates long, and status waits until the client has its own', async () => {
     const { certificate } = (await storeOf(site)).leaf('node1', 'server') ?? expect.fail()

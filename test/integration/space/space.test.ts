@@ -17,7 +17,10 @@ let site: Site
 
 describe('a cluster whose history grows', { timeout }, () => {
   beforeAll(async () => {
-    site = await newCluster(hosts, { settings, backup: { every: '6h' } })
+    site = await newCluster(hosts, {
+      settings: { ...settings, 'auto-compaction-retention': 0 },
+      backup: { every: '6h' },
+    })
     for (const host of hosts) await hostOutput(host, 'systemctl stop etcd-backup.timer')
     await expectDone(site.run('backup now --on node1'))
     await putMegabytes(16, '/registry/pods/one')

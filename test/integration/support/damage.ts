@@ -8,16 +8,27 @@ export async function writeRightValue(): Promise<void> {
   await hostOutput('node1', `etcdctl put damaged ${rightValue}`)
 }
 
-/** Changes that value in a copy of the database while the member is stopped. bbolt has no checksums of values. */
+/**
+ * Changes that value in a copy of the database while the member is stopped. bbolt has no checksums of values. With
+ * `starts`, this one start skips etcd's corruption check, like a member whose disk fails while it runs.
+ */
 export async function damage(host: NodeName, { starts = true } = {}): Promise<void> {
   const wrong = `value-of-${host}`.padEnd(rightValue.length, '-')
   const db = '/var/lib/etcd/member/snap/db'
   expect(await valueOn(host)).toBe(rightValue)
   await hostOutput(
     host,
-    `systemctl stop etcd && LC_ALL=C sed s/${rightValue}/${wrong}/g ${db} >/tmp/db && cat /tmp/db >${db} && rm /tmp/db && systemctl start --no-block etcd`,
+    `systemctl stop etcd && LC_ALL=C sed s/${rightValue}/${wrong}/g ${db} >/tmp/db && cat /tmp/db >${db} && rm /tmp/db`,
   )
-  if (starts) await untilPrinted(host, readValue, wrong)
+  if (!starts) return void (await hostOutput(host, 'systemctl start --no-block etcd'))
+  const env = '/etc/etcd/etcd.env'
+  const skipCheck = String.raw`s/(InitialCorruptCheck=|INITIAL_CORRUPT_CHECK=.?)true/\1false/`
+  await hostOutput(
+    host,
+    `cp -p ${env} /tmp/env && sed -E '${skipCheck}' /tmp/env >${env} && systemctl start --no-block etcd`,
+  )
+  await untilPrinted(host, readValue, wrong)
+  await hostOutput(host, `cat /tmp/env >${env} && rm /tmp/env`)
 }
 
 async function valueOn(host: NodeName): Promise<string> {

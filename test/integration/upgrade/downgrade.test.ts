@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs'
 
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 
-import { initialSettings } from '#features/cluster/init/settings.ts'
 import type { Inventory } from '#inventory/define.ts'
+import { explicitProtections } from '../../explicit-protections.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { startReleaseServer, type ReleaseServer } from '../../lab/releases/server.ts'
 import { leadership } from '../support/cluster.ts'
@@ -28,7 +28,7 @@ afterAll(() => server.close())
 async function begunWith(version: string, nodes = hosts, more: Pick<Inventory, 'backup'> = {}): Promise<void> {
   site = await newCluster(nodes, {
     version,
-    settings: initialSettings(version),
+    settings: explicitProtections(version),
     binaries: { mirror: server.mirror },
     ...more,
   })
@@ -51,7 +51,7 @@ if (!isReleaseRun)
     expect(await refusalOf('3.5.30')).toMatch(/^exit 3: [^]*first downgrade to a release of 3\.6/)
     site.edit({ settings: { 'feature-gates': { PriorityRequest: true } } })
     expect(await refusalOf('3.6.18')).toMatch(/^exit 2: [^]*has no feature gate PriorityRequest/)
-    site.edit({ settings: initialSettings('3.7.5'), version: '3.6.18' })
+    site.edit({ settings: explicitProtections('3.7.5'), version: '3.6.18' })
     expect(await refusalOf()).toMatch(/^exit 3: [^]*if the inventory is outdated/)
     site.edit({ version: '3.7.5' })
     for (const release of ['3.6.18', '3.5.30']) {

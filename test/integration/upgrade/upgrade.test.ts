@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
-import { initialSettings } from '#features/cluster/init/settings.ts'
+import { explicitProtections } from '../../explicit-protections.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
 import { startReleaseServer, type ReleaseServer } from '../../lab/releases/server.ts'
@@ -53,7 +53,7 @@ describe('a serving cluster goes from release to release', { timeout: 400_000 },
   })
 
   test('within a minor version members are upgraded one at a time, the leader last, and only once', async () => {
-    site.edit({ settings: initialSettings('3.5.37') })
+    site.edit({ settings: explicitProtections('3.5.37') })
     await expectUpgraded('3.5.37')
     const again = await site.run(['upgrade', '3.5.37'])
     expect(again.code, again.stdout).toBe(0)

@@ -2,6 +2,7 @@ import { durationMs } from '#base/duration.ts'
 import { placeText } from '#base/place-text.ts'
 import { placeIn } from '#etcd/reported-url.ts'
 import { defaultOf, flagIn } from '#etcd/settings/flag-defaults.ts'
+import { withoutProtections } from '#etcd/settings/protections.ts'
 import { demandsCertificate, type Port } from '#found/admission.ts'
 import { clientCommonNames } from '#found/config-file.ts'
 import type { FoundSettings } from '#found/settings.ts'
@@ -45,7 +46,9 @@ export interface Effect {
  * even if the flag is unknown.
  */
 export function effectsOf(member: Running): ReadonlyMap<string, Effect> {
-  const { settings, version, account, limits } = member
+  const { version, account, limits } = member
+  // A protection that is not set equals one that is turned off.
+  const settings = withoutProtections(member.settings, version)
   const names = Object.keys(settings).filter((name) => !isCovered(name, version) && !isIdle(name, member))
   const firewall = limits.filter(isNetworkFilter)
   return new Map<string, Effect>([

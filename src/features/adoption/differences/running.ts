@@ -1,6 +1,8 @@
 import { memberEnv } from '#deployed/member-env.ts'
 import { isDependency } from '#deployed/service/unit-lines.ts'
 import { leafNames } from '#desired/certificate-requests.ts'
+import { protectedNode } from '#desired/protections.ts'
+import { isOn, protectionsIn } from '#etcd/settings/protections.ts'
 import { proxyVariables } from '#etcd/settings/proxies.ts'
 import { chainOf, revokedAt, trustedAt, type Port } from '#found/admission.ts'
 import type { FoundEtcd } from '#found/etcd.ts'
@@ -50,7 +52,10 @@ export function runningLater(all: Cluster, node: Node, now: ReadMember, pki: Fut
   const cluster = clusterOn(all, node)
   const { version, service } = cluster
   const context = { state: 'existing', token: '', architecture: 'amd64', unit: '', trust: [] } as const
-  const environment = Object.entries(memberEnv(cluster, node, context).environment).map((pair) => pair.join('='))
+  // The conversion turns on no protection.
+  const pending = protectionsIn(version).filter((protection) => !isOn(protection, now.etcd.settings))
+  const converted = protectedNode(cluster, node, pending, now.etcd.settings)
+  const environment = Object.entries(memberEnv(cluster, converted, context).environment).map((pair) => pair.join('='))
   const { settings } = readSettings({ arguments: [], environment, config: undefined, version }, () => undefined)
   const { gomaxprocs, dropIn } = service
   const ownPeers = new Set(revokedAt(now.etcd, 'peer')?.map(({ serial }) => serial))

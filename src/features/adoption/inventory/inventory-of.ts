@@ -121,7 +121,7 @@ ${entries.join('')}})
 }
 
 const comments: Readonly<Record<string, string>> = {
-  settings: 'as the members run now, except for the changes that adopt has listed',
+  settings: 'as the members run now, except for the changes that adopt has listed; delete a line to get the default',
   auth: 'the users and roles that etcd has now; their passwords stay as they are',
   paths: 'the data stays where it is; the other directories are new, so that the previous tool cannot change them',
   service: 'a unit with a name of its own, because the previous tool may restart or remove etcd.service',

@@ -2,7 +2,8 @@ import { basename, resolve } from 'node:path/posix'
 
 import { hiddenBy } from '#deployed/service/sandbox.ts'
 import { defaultOf, flagIn } from '#etcd/settings/flag-defaults.ts'
-import type { Flag } from '#etcd/settings/flags.ts'
+import { flags, type Flag, type FlagName } from '#etcd/settings/flags.ts'
+import { withoutProtections } from '#etcd/settings/protections.ts'
 import type { FoundEtcd } from '#found/etcd.ts'
 import { flagEffect } from '../differences/effects.ts'
 
@@ -13,15 +14,21 @@ interface Future {
   account: string
 }
 
-/** Returns a member's `settings`, except those that only a past start needed or that other inventory keys set. */
+/**
+ * Returns a member's `settings`, except those that only a past start needed or that other inventory keys set. The
+ * protections of etcd are always among them, because etcd-deploy would turn on those that the inventory leaves out.
+ */
 export function keptSettings(etcd: FoundEtcd, future: Future): Record<string, unknown> {
-  const found = Object.entries(etcd.settings).flatMap(([name, value]): [string, unknown][] => {
+  const found = Object.entries(etcd.settings).flatMap(([name, value]): [string, string][] => {
     const flag = flagIn(name, future.version)
     if (flag === undefined || flag.owned !== undefined || flag.refused !== undefined) return []
     if (isUsual(name, value, future.version)) return []
-    return [[name, readable(flag, name === 'log-outputs' ? withWritableLogFiles(value, etcd, future) : value)]]
+    return [[name, name === 'log-outputs' ? withWritableLogFiles(value, etcd, future) : value]]
   })
-  return Object.fromEntries(found)
+  const kept = withoutProtections(Object.fromEntries(found), future.version)
+  return Object.fromEntries(
+    Object.entries(kept).map(([name, value]) => [name, readable(flags[name as FlagName], value)]),
+  )
 }
 
 /**

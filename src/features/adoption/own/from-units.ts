@@ -4,6 +4,7 @@ import type { Raw } from '#editing/answers.ts'
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
 import { minorSeries } from '#etcd/releases/versions.ts'
 import { flagIn } from '#etcd/settings/flag-defaults.ts'
+import { withProtections } from '#etcd/settings/protections.ts'
 import { isLoopback, isWildcard } from '#inventory/network/urls.ts'
 import { defaultPaths } from '#inventory/paths/path-presets.ts'
 import { reservedPeerName } from '#pki/peer-name.ts'
@@ -93,6 +94,7 @@ function directoriesOf({ settings }: OwnUnit): Record<string, unknown> {
 /** Keeps a flag that only repeats etcd's default too, because a member without it would have to restart. */
 function settingsOf({ cluster, settings, environment }: OwnUnit, version: string): Record<string, unknown> {
   const derived: Record<string, string | undefined> = {
+    ...withProtections({}, version),
     'peer-cert-allowed-cn': reservedPeerName(cluster),
     ...(minorSeries(version) === '3.4' && { logger: 'zap' }),
     ...(environment['DEPLOYED_TOKEN_KEY'] !== undefined && { 'auth-token': settings['auth-token'] }),

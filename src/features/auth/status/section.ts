@@ -34,7 +34,7 @@ export const authSection: StatusSection<Json, AuthReading | undefined> = {
     const warnings = authWarnings(facts, reading.found)
     return { json: { auth: { enabled: isOn, users: users.size, ...driftOf(reading) } }, warnings }
   },
-  needsAttention: ({ auth }) => (auth?.differences.length ?? 0) > 0,
+  needsAttention: ({ auth }) => auth !== undefined && (auth.enabled === null || auth.differences.length > 0),
   lines: ({ auth }, colors) => (auth === undefined ? [] : driftLines(auth, colors)),
   summary: ({ auth }) =>
     auth?.enabled === true ? `authentication is on, with ${countText(auth.users ?? 0, 'user')}` : undefined,

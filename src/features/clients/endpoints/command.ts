@@ -7,7 +7,6 @@ import { prometheusName, refuseReserved } from '#desired/client-certificate.ts'
 import { isClientRevoked, usableClients } from '#desired/revoked-clients.ts'
 import { clientPrograms } from '#etcd/client-programs.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
-import { watchProgressFlags, watchProgressSetting } from '#etcd/settings/watch-progress.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { clientUrls } from '#inventory/network/urls.ts'
 import { nodeEntry } from '#inventory/source/node-entry.ts'
@@ -87,16 +86,7 @@ function settingsFor(session: LocalSession, program: Program, access: ClientAcce
       `APISIX needs a DNS name that the certificates of all members contain: add one to tls.sans, then run: ${suggest`up`}`,
     )
   for (const caveat of clientPrograms[program].caveats ?? []) printNote(caveat)
-  if (clientPrograms[program].needsWatchProgress) warnOfQuietWatches(session)
   return clientSettings(program, access, cluster.version, sni)
-}
-
-function warnOfQuietWatches({ cluster, printNote }: LocalSession): void {
-  if (cluster.nodes.every(({ settings }) => watchProgressFlags.some((name) => settings[name] !== undefined))) return
-  for (const [name, value] of Object.entries(watchProgressSetting(cluster.version)))
-    printNote(
-      `Kubernetes may reload its caches when a member restarts: add '${name}': '${value}' to settings, then restart the members with: ${suggest`up`}`,
-    )
 }
 
 /** Warns of members that `pki/` records but an old inventory lacks, because the output lacks their URLs. */

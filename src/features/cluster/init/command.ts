@@ -14,7 +14,6 @@ import { toExitCode } from '#session/print-error.ts'
 import { wordFailure } from '#session/print-error.ts'
 import { remarkLine } from '#ui/text.ts'
 import { addOwnDependency, addTypesOf, ownInstallation, type EditorHelp } from './editor-help.ts'
-import { initialSettings } from './settings.ts'
 import { tryHosts, type TriedHost, type Trying } from './try-hosts.ts'
 
 /** Creates an inventory from flags and answers, after testing its hosts and reading it back. */
@@ -36,7 +35,7 @@ export function init(options: InitOptions, version: string): Promise<ExitCode> {
         print,
       })
       const stateKey = await offeredState(options, isAttended ? ask : undefined, print)
-      const raw = { ...answered, settings: initialSettings(String(answered['version']).trim()), backup, ...stateKey }
+      const raw = { ...answered, ...stateKey }
       const found = examined(raw)
       if (found.kind === 'wrong') throw refusal(file, found.problems, () => undefined)
       const { cluster } = found
@@ -54,9 +53,6 @@ export function init(options: InitOptions, version: string): Promise<ExitCode> {
     }),
   )
 }
-
-/** Written out, so that users see that the hosts save backups, and can change it. */
-const backup = { every: '6h', keep: { last: 8, daily: 14, weekly: 8 }, test: '7d' }
 
 /** Tests the hosts. If one is not ready, writes nothing unless the user confirms it. */
 async function testHosts(cluster: Cluster, trying: Trying, isAttended: boolean): Promise<TriedHost[]> {

@@ -223,7 +223,13 @@ test('a dead member gets the settings of the others, with its own name and addre
     ),
   )
   const { raw } = compared(...living, { ...found(3), etcd: undefined })
-  expect(raw['settings']).toEqual({ 'quota-backend-bytes': 4_294_967_296 })
+  expect(raw['settings']).toEqual({
+    'quota-backend-bytes': 4_294_967_296,
+    'auto-compaction-retention': 0,
+    'experimental-compact-hash-check-enabled': false,
+    'experimental-initial-corrupt-check': false,
+    'experimental-watch-progress-notify-interval': '10m',
+  })
   expect(raw).toHaveProperty('nodes.s3', {
     address: '10.0.0.3',
     client: { loopback: false },

@@ -104,6 +104,9 @@ test.each(isLongRun ? ['3.3.25', '3.4.23', '3.4.45', '3.5.16', '3.5.30', '3.6.18
         )
         const isKept =
           same(future, value) ||
+          // The gates of the protections that were off are written out.
+          (name === 'feature-gates' &&
+            same(future?.replaceAll(/,(InitialCorrupt|CompactHash)Check=false/g, ''), value)) ||
           withoutEffect(name, flag) ||
           copied.test(name) ||
           (name === 'initial-advertise-peer-urls' && text.includes(value.replace(/^https?/, ''))) ||

@@ -18,6 +18,12 @@ test('writes only what differs from the defaults, and it is a valid inventory', 
   expect(raw).toEqual({
     cluster: 'prod',
     version: '3.5.21',
+    settings: {
+      'auto-compaction-retention': 0,
+      'experimental-compact-hash-check-enabled': false,
+      'experimental-initial-corrupt-check': false,
+      'experimental-watch-progress-notify-interval': '10m',
+    },
     tls: { mode: 'off' },
     nodes: { s1: { address: '10.0.0.1' }, s2: { address: '10.0.0.2' }, s3: { address: '10.0.0.3' } },
     paths: { bin: '/opt/etcd-prod/bin', config: '/etc/etcd-prod', data: '/var/lib/etcd' },

@@ -1,5 +1,3 @@
-import { join } from 'node:path'
-
 import { expect, test } from 'vitest'
 
 import type { AuthStatus } from '#features/auth/status/section.ts'
@@ -15,9 +13,7 @@ import { loadSections } from '#features/status/sections.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import type { ReachedHost } from '#observe/state.ts'
-import { createPki } from '#pki/open.ts'
 import { cluster, etcd, host, reading } from '../../observe/samples.ts'
-import { temporaryFolder } from '../../pki/openssl.ts'
 import { backupAt, diskWith } from '../backups/samples.ts'
 import { statusOf } from '../status/with-sections.ts'
 
@@ -31,30 +27,19 @@ interface Case {
   node1?: Partial<ReachedHost>
   ofSections?: StatusReading['ofSections']
   status?: Partial<ClusterStatus>
-  /** The age of a CA that lasts a year. */
-  caDays?: number
   left?: Due
   list?: typeof findingsOf
 }
 
 /** The findings for three healthy members, each as one line with its fixes. */
-async function reported({
-  of = cluster({ version }),
-  node1,
-  ofSections,
-  status,
-  caDays = 0,
-  left,
-  list = findingsOf,
-}: Case): Promise<string[]> {
+function reported({ of = cluster({ version }), node1, ofSections, status, left, list = findingsOf }: Case): string[] {
   const file = { type: 'file', mode: 0o644, owner: 'root', group: 'root', size: 1, modifiedS: 0 } as const
   const { timer, settings } = jobLayoutOf(of)
   const paths = [defragTool(of, version), ...(of.backup === undefined ? [] : [timer, settings])]
   const files = new Map(paths.map((path) => [path, file]))
   const hosts = of.nodes.map(({ name }) => [name, host(of, name, { files, ...(name === 'node1' && node1) })] as const)
   const read = reading(Object.fromEntries(hosts), { cluster: of, ...(ofSections && { ofSections }) })
-  const store = await createPki(join(temporaryFolder(), 'pki'), of.name, { ...of.tls, caYears: 1 }, daysAgo(caDays))
-  const facts = { cluster: of, local: of, store, sections, observed: read.observed, ...(left && { left }) }
+  const facts = { cluster: of, local: of, sections, observed: read.observed, ...(left && { left }) }
   return list({ ...facts, status: { ...statusOf(read), ...status } }).map((each) =>
     [each.code, each.host, each.message, ...each.next].filter((part) => part !== undefined).join(' | '),
   )
@@ -64,18 +49,18 @@ function lines(...patterns: RegExp[]): unknown[] {
   return patterns.map((pattern): unknown => expect.stringMatching(pattern))
 }
 
-test('a cluster without problems has no findings', async () => {
-  expect(await reported({})).toEqual([])
+test('a cluster without problems has no findings', () => {
+  expect(reported({})).toEqual([])
 })
 
-test('a dry run does not warn of a delivery that it names as due', async () => {
+test('a dry run does not warn of a delivery that it names as due', () => {
   const files = { client: 'app', directory: '/tls', notSeen: null, notAfter: null, daysLeft: null, due: false }
   const status = { deliveries: ['db1', 'db2'].map((name) => ({ ...files, host: name, differs: 'missing' })) }
   const left = { renew: [], deliver: ['app on db1'], defragment: [] }
-  expect(await reported({ status })).toEqual(lines(/db1.*missing/, /db2.*missing/))
-  expect(await reported({ status, left })).toEqual(lines(/db2.*missing/))
+  expect(reported({ status })).toEqual(lines(/db1.*missing/, /db2.*missing/))
+  expect(reported({ status, left })).toEqual(lines(/db2.*missing/))
   const differs = '/tls/ca.crt does not belong to this cluster, and is not replaced'
-  expect(await reported({ status: { deliveries: [{ ...files, host: 'db1', differs }] }, left })).toHaveLength(1)
+  expect(reported({ status: { deliveries: [{ ...files, host: 'db1', differs }] }, left })).toHaveLength(1)
 })
 
 function backup(days: number, parts: Partial<BackupJson> = {}): BackupJson {
@@ -88,45 +73,51 @@ test.each([
   ['old', [backup(1)], [/^the last backup is missing or too old.*backup now$/]],
   ['untested', [backup(0.1, { tested: null })], [/^the last restore test is missing.*snapshot test --latest$/]],
   ['suspect', [backup(0.1, { suspect: 'it differs' }), backup(0.2)], [/^backup-suspect \| node1 .*it differs/]],
-])('backups that are %s', async (_, backups, expected) => {
+])('backups that are %s', (_, backups, expected) => {
   const of = cluster({ version, backup: { every: '6h', test: '7d' } })
   const listed = { host: 'node1', backups, disk: diskWith(1000), failed: { backup: undefined, test: undefined } }
-  expect(await reported({ of, ofSections: new Map([[backupsSection, [listed]]]) })).toEqual(lines(...expected))
+  expect(reported({ of, ofSections: new Map([[backupsSection, [listed]]]) })).toEqual(lines(...expected))
 })
 
-test('a release with known bugs is no finding, but one lasting warning with the way to a fixed one', async () => {
+test('a release with known bugs is no finding, but one lasting warning with the way to a fixed one', () => {
   const of = cluster({ version })
   const node1 = { etcd: etcd(of, 'node1', {}, { version: '3.6.0' }) }
-  expect((await reported({ node1 })).join()).not.toContain('known bugs')
-  expect(await reported({ node1, list: lastingWarnings })).toEqual(
+  expect(reported({ node1 }).join()).not.toContain('known bugs')
+  expect(reported({ node1, list: lastingWarnings })).toEqual(
     lines(/^known-bugs \| etcd 3\.6\.0 has known bugs.*etcd-deploy upgrade 3\.6\.\d+$/),
   )
 })
 
-test.each([
-  ['near its quota', 1800, 1700, /^node1 \| the database takes more than 80 %/],
-  ['mostly free, and was left so', 500, 100, /^node1 \| most of the database is free space.*space --reclaim$/],
-])('a database that is %s', async (_, sizeMiB, inUseMiB, expected) => {
-  const sizes = { dbSizeBytes: sizeMiB * 2 ** 20, dbSizeInUseBytes: inUseMiB * 2 ** 20 }
+test('a database that is mostly free, and was left so, needs no person', () => {
+  const sizes = { dbSizeBytes: 500 * 2 ** 20, dbSizeInUseBytes: 100 * 2 ** 20 }
   const node1 = { etcd: etcd(cluster({ version }), 'node1', {}, sizes) }
-  expect(await reported({ node1 })).toEqual(lines(expected))
-})
-
-test('a disk without room for a defragmentation', async () => {
-  const of = cluster({ version })
-  const sizes = { dbSizeBytes: 2 ** 30, dbSizeInUseBytes: 2 ** 30 }
-  const space = new Map([[clusterOn(of, 'node1').paths.data, { freeKiB: 2 ** 20, fileSystem: 'ext4' }]])
-  expect(await reported({ node1: { space, etcd: etcd(of, 'node1', {}, sizes) } })).toEqual(
-    lines(/node1 \| a defragmentation needs .* of free disk space/),
+  expect(reported({ node1 })).toEqual([])
+  expect(reported({ node1, list: lastingWarnings })).toEqual(
+    lines(/^node1 \| most of the database is free space.*space --reclaim$/),
   )
 })
 
 test.each([
-  [200, []],
-  [260, [/^ca-expiring \| the CA expires on 2027-03-0\d.*rotate-certs --ca$/]],
-])('a CA of one year that is %s days old', async (caDays, expected) => {
-  const found = await reported({ of: cluster({ version, tls: { mode: 'mutual' } }), caDays })
-  expect(found.filter((line) => line.includes('the CA'))).toEqual(lines(...expected))
+  ['error', 1, 1],
+  ['attention', 4, 1],
+  ['note', 0, 0],
+] as const)(
+  'a warning of the severity %s gives status the exit code %i, and maintain agrees',
+  (severity, exitCode, findings) => {
+    const warnings = [{ host: 'node1', message: 'a fact', next: [], severity }]
+    const status = statusOf({ ...reading(), warnings })
+    expect(status.exitCode).toBe(exitCode)
+    expect(reported({ status })).toHaveLength(findings)
+  },
+)
+
+test('a disk without room for a defragmentation', () => {
+  const of = cluster({ version })
+  const sizes = { dbSizeBytes: 2 ** 30, dbSizeInUseBytes: 2 ** 30 }
+  const space = new Map([[clusterOn(of, 'node1').paths.data, { freeKiB: 2 ** 20, fileSystem: 'ext4' }]])
+  expect(reported({ list: lastingWarnings, node1: { space, etcd: etcd(of, 'node1', {}, sizes) } })).toEqual(
+    lines(/node1 \| a defragmentation needs .* of free disk space/),
+  )
 })
 
 const unset = { what: 'the password of db', why: 'the environment variable DB_PASSWORD is not set' }
@@ -140,6 +131,6 @@ test.each<[string, Partial<AuthStatus>, RegExp[]]>([
     { enabled: null, users: null, notChecked: [{ what: 'users and roles', why: 'permission denied' }] },
     [/^not checked: users and roles/],
   ],
-])('with auth, %s', async (_, parts, expected) => {
-  expect(await reported({ status: { auth: { ...withUsers, ...parts } } })).toEqual(lines(...expected))
+])('with auth, %s', (_, parts, expected) => {
+  expect(reported({ status: { auth: { ...withUsers, ...parts } } })).toEqual(lines(...expected))
 })

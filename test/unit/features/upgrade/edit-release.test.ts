@@ -4,9 +4,9 @@ import { join } from 'node:path'
 
 import { expect, test } from 'vitest'
 
-import { initialSettings } from '#features/cluster/init/settings.ts'
 import { editRelease } from '#features/upgrade/edit-release.ts'
 import { loadInventory } from '#inventory/load.ts'
+import { explicitProtections } from '../../../explicit-protections.ts'
 import { sampleSession } from '../../session/sample-session.ts'
 
 function source(version: string, [common, own = '{}']: readonly string[]): string {
@@ -70,6 +70,6 @@ test.each([
   ['3.5.37', '3.6.18', ''],
   ['3.6.18', '3.5.37', 'experimental-'],
 ])('the settings of init go from %s to %s', async (from, to, prefix) => {
-  const { isEdited, text } = await edited(from, to, [JSON.stringify(initialSettings(from), undefined, 2)])
+  const { isEdited, text } = await edited(from, to, [JSON.stringify(explicitProtections(from), undefined, 2)])
   expect([isEdited, text.match(/[\w-]+notify-interval/g)]).toEqual([true, [`${prefix}watch-progress-notify-interval`]])
 })

@@ -129,20 +129,6 @@ test.each([
   expect(stderr.includes('kubeadm 1.34 and later needs etcd 3.5.24')).toBe(warns)
 })
 
-test.each([
-  ['k3s', '3.6.18', {}, 'watch-progress-notify-interval'],
-  ['kubeadm', '3.5.37', {}, 'experimental-watch-progress-notify-interval'],
-  ['k3s', '3.6.18', { 'experimental-watch-progress-notify-interval': '9s' }, undefined],
-  ['k3s', '3.3.25', {}, undefined],
-  ['patroni', '3.6.18', {}, undefined],
-])('%s on etcd %s with %j: advises the setting %s', async (program, version, settings, advised) => {
-  const at = site({ mode: 'off' })
-  const text = readFileSync(at.inventory, 'utf8')
-  writeFileSync(at.inventory, text.replace(/.3\.6\.18./, `"${version}", "settings": ${JSON.stringify(settings)}`))
-  const { code, stderr } = await run(at, '--for', program)
-  expect([code, /add '(\S+)': '5s'/.exec(stderr)?.[1]]).toEqual([0, advised])
-})
-
 test('apisix: uses the client of that name and the directory to which it is delivered', async () => {
   const at = site({ clients: { apisix: { cn: 'apisix', deliver: { to: ['gate'], directory: '/k' } } } })
   await madePki(at)

@@ -57,12 +57,6 @@ export default defineInventory({
   },
   ssh: { user: 'deploy', sudo: { password: 'prompt' } },
   tls: { mode: 'mutual' },
-  settings: {
-    'auto-compaction-retention': '1h',
-    'watch-progress-notify-interval': '5s',
-    'feature-gates': { InitialCorruptCheck: true, CompactHashCheck: true },
-  },
-  backup: { every: '6h', keep: { last: 8, daily: 14, weekly: 8 }, test: '7d' },
 })
 `)
   const cluster = await loadInventory(join(directory, 'inventory.ts'), { connects: false })

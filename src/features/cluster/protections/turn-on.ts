@@ -1,0 +1,80 @@
+import { join } from 'node:path'
+
+import { DeployError, exitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import type { Wave } from '#engine/plan.ts'
+import { refuse } from '#engine/refuse.ts'
+import { quorumOf } from '#etcd/quorum.ts'
+import { checkAtStart, type Protection } from '#etcd/settings/protections.ts'
+import type { Cluster } from '#inventory/model.ts'
+import { turnOf } from '#observe/members.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { snapshotName } from '#session/operation/snapshot-before.ts'
+import type { ChangeOptions } from '#session/options.ts'
+import type { Session } from '#session/session.ts'
+import { runStages } from '#session/stages/run-stages.ts'
+import { checkSameData } from '#session/stages/same-data.ts'
+import { takeSnapshot } from '#snapshots/take.ts'
+import { configuration } from '#steps/configuration.ts'
+import { stage } from '#steps/playbook.ts'
+import { rollingRestart } from '#steps/rolling-restart.ts'
+
+export async function turnOnProtections(
+  session: Session,
+  options: ChangeOptions,
+  observed: ObservedState,
+  pending: readonly Protection[],
+): Promise<void> {
+  const { cluster, emit, state } = session
+  if (needsDowntime(cluster, pending) && options.allowDowntime !== true)
+    throw new DeployError({
+      code: 'protections-pending',
+      message: `all other changes are made, but turning on ${titles(pending)} needs a restart, and ${downtimeText}`,
+      next: `when the clients can wait for some seconds: ${suggest`up --allow-downtime`}`,
+      exitCode: exitCode.differs,
+    })
+  emit({ type: 'note', message: `turning on ${titles(pending)}` })
+
+  // With the check at start, a member that differs from the others would not start again.
+  refuse(session, await checkSameData(session, observed))
+
+  // The first compaction deletes the history that `keys restore` could use.
+  const path = join(state.snapshotFolder(), snapshotName(cluster))
+  const { file } = await takeSnapshot(session, path, { resumes: true, observed })
+  emit({ type: 'note', message: `snapshot saved: ${file}` })
+
+  const stages = [stage("the members have etcd's protections", [configuration, rollingRestart])]
+  await runStages(session, stages, options, { turnsOnProtections: true, isCertain: true })
+}
+
+export function planProtections(
+  cluster: Cluster,
+  observed: ObservedState,
+  pending: readonly Protection[],
+): Wave<unknown>[] {
+  const why = [
+    `to turn on ${titles(pending)}`,
+    "up first compares the members' data and saves a snapshot",
+    ...(needsDowntime(cluster, pending) ? [`it needs --allow-downtime, as ${downtimeText}`] : []),
+  ].join('; ')
+  const changes = reachedHosts(observed)
+    .toSorted(([, a], [, b]) => turnOf(a) - turnOf(b))
+    .map(([host]) => ({ host, why, script: { text: '' }, timeoutMs: 0, predict: (state: unknown) => state }))
+  return needsRestart(pending)
+    ? changes.map((change) => [{ ...change, what: 'restart the member', takesDown: change.host }])
+    : [changes.map((change) => ({ ...change, what: 'write the settings' }))]
+}
+
+function needsRestart(pending: readonly Protection[]): boolean {
+  return pending.some((protection) => protection !== checkAtStart)
+}
+
+function needsDowntime({ nodes }: Cluster, pending: readonly Protection[]): boolean {
+  return needsRestart(pending) && nodes.length <= quorumOf(nodes.length)
+}
+
+const downtimeText = 'a cluster of one or two members serves no client during a restart'
+
+function titles(protections: readonly Protection[]): string {
+  return new Intl.ListFormat('en-GB').format(protections.map(({ title }) => title))
+}
