@@ -137,3 +137,9 @@ test('a certificate that ends with its CA is not renewed again and again', async
     isExpiring(inLastThird, { kind: 'peer', certificate: store.ca(), days: 36_500 }, store, store.ca().notAfter),
   ).toBe(false)
 })
+
+test('a record without backup makes up due, and is no choice against backups', async () => {
+  const { backup: _, ...recorded } = clusterOf()
+  const { cluster } = await appliedCluster(clusterOf(), await formed(recorded))
+  expect([cluster.backup, cluster.noBackup, describeSame(cluster, clusterOf())]).toEqual([undefined, undefined, false])
+})
