@@ -9,7 +9,9 @@ test.each(['/opt/etcd', '/usr/local/etcd'] as const)('all files are below %s, an
   const site = await newCluster(['node1'], { paths })
   onTestFinished(() => site.remove())
   const there = (await hostOutput('node1', `ls -d ${paths}/*; ls -d /etc/etcd* /var/lib/etcd 2>/dev/null || :`)).trim()
-  expect(there.split('\n')).toEqual(['bin', 'config', 'config-admin', 'data'].map((name) => `${paths}/${name}`))
+  expect(there.split('\n')).toEqual(
+    ['bin', 'config', 'config-admin', 'config-backup', 'data'].map((name) => `${paths}/${name}`),
+  )
   const shown = await hostOutput('node1', 'tr "\\0" "\\n" </proc/$(systemctl show etcd -p MainPID --value)/environ')
   expect(shown).toContain(`ETCD_DATA_DIR=${paths}/data\n`)
   expect(shown).not.toContain('ETCD_WAL_DIR')
