@@ -63,7 +63,7 @@ test('the advice for a changed paths.data moves the data while every write succe
   } finally {
     recorder.abandon()
   }
-  expect(await status()).toMatchObject({ exitCode: 0 })
+  await expectHealthyInMemory()
 })
 
 test('status warns of a data disk without inodes, and the advised command shows it', async () => {
@@ -95,7 +95,7 @@ test('the advice for a renamed node rebuilds its member under the new name', asy
   expect(advice.map((args) => args.slice(0, 2).join(' '))).toEqual(['member replace'])
   for (const args of advice) await expectDone(follow([...args, '--yes', '--no-snapshot']))
   expect(await hostOutput('node1', 'etcdctl member list')).toContain('third')
-  expect(await status()).toMatchObject({ exitCode: 0 })
+  await expectHealthyInMemory()
 })
 
 test(
@@ -121,7 +121,7 @@ test(
     ])
     const [, ...repairs] = adviceOf(await site.run('up'), 'data-deleted')
     for (const args of repairs) await expectDone(follow([...args, '--yes', '--no-snapshot']))
-    expect(await status()).toMatchObject({ exitCode: 0, quorum: { survives: 1 } })
+    await expectHealthyInMemory()
     expect(await hostOutput('node3', 'etcdctl get kept --print-value-only')).toBe('yes\n')
   },
 )
@@ -153,6 +153,22 @@ function adviceOf(run: Run, code: string): string[][] {
 
 function follow(args: readonly string[]): Promise<Run> {
   return runEtcdDeploy([...args], { env: site.env, timeoutMs: 150_000 })
+}
+
+/** The new disk of node2 is a tmpfs. Nothing else may need a person. */
+async function expectHealthyInMemory(): Promise<void> {
+  const { warnings, ...rest } = await status()
+  expect(warnings.filter(({ severity }) => severity !== 'note')).toMatchObject([
+    { host: 'node2', code: 'data-in-memory' },
+  ])
+  expect(rest).toMatchObject({
+    exitCode: 4,
+    quorum: { survives: 1 },
+    drift: { changes: [], refused: [] },
+    operation: null,
+    certificatesDue: [],
+  })
+  expect(rest.deliveries?.filter(({ due, differs }) => due || differs !== null) ?? []).toEqual([])
 }
 
 async function status(): Promise<ClusterStatus> {
