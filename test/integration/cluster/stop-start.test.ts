@@ -147,8 +147,10 @@ test('status warns of shared state that the inventory lacks', async () => {
   const { stdout } = await site.run('status')
   await onAll(`rm ${file}`)
   expect(JSON.parse(stdout)).toMatchObject({
-    exitCode: 0,
-    warnings: expect.arrayContaining([expect.objectContaining({ code: 'state-not-in-inventory' })]),
+    exitCode: 4,
+    warnings: expect.arrayContaining([
+      expect.objectContaining({ code: 'state-not-in-inventory', severity: 'attention' }),
+    ]),
   })
 })
 
