@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
+import type { ClusterStatus } from '#features/status/model.ts'
 import { etcdApi } from '../../instruments/etcd-api.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
@@ -45,6 +46,7 @@ export function testJourney(journey: Journey, hosts: Hosts): void {
   const yes = ['--yes', ...(keepsQuorum ? [] : ['--allow-downtime'])]
   const convert = [...yes, ...(changesAccess ? ['--allow-access-changes'] : [])]
   const observed = keepsQuorum ? whileClientsWrite : betweenWriteAndRead
+  const expectSettled = changesAccess ? expectOnlyKeyMissing : (site: FoundSite) => expectDone(site.run('status'))
 
   describe(kind, { concurrent: false, timeout: 400_000 }, () => {
     let site: FoundSite
@@ -85,7 +87,7 @@ export function testJourney(journey: Journey, hosts: Hosts): void {
         expect([status.code, status.stdout]).toEqual([4, expect.stringContaining('certificates-too-short')])
         await expectDone(site.run('rotate-certs'))
       }
-      await expectDone(site.run('status'))
+      await expectSettled(site)
     })
 
     if (isReverted)
@@ -93,7 +95,7 @@ export function testJourney(journey: Journey, hosts: Hosts): void {
         const name = members[0]?.name ?? ''
         const again = await observed(site, async () => {
           await expectDone(site.run('adopt --revert', name, ...yes))
-          await expectDone(site.run('status'))
+          await expectSettled(site)
           return site.run('adopt --convert', ...convert)
         })
         expect(summaryOf(again).restarted).toEqual([name])
@@ -101,6 +103,22 @@ export function testJourney(journey: Journey, hosts: Hosts): void {
       })
 
     later?.(() => site, hosts)
+  })
+}
+
+/** Without the key of the CA, `status` asks for a new CA. Nothing else may need a person. */
+async function expectOnlyKeyMissing(site: FoundSite): Promise<void> {
+  const { stdout } = await site.run('status')
+  const { warnings, ...rest } = JSON.parse(stdout) as ClusterStatus
+  expect(
+    warnings.filter(({ severity }) => severity !== 'note'),
+    stdout,
+  ).toMatchObject([{ message: expect.stringContaining('pki/ lacks the key of the CA') }])
+  expect(rest, stdout).toMatchObject({
+    exitCode: 4,
+    drift: { changes: [], refused: [] },
+    operation: null,
+    certificatesDue: [],
   })
 }
 
