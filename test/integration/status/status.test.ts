@@ -102,11 +102,12 @@ describe('a cluster', () => {
     }
   })
 
-  test('needs two commands for each host, which run at the same time', async () => {
+  test('needs three commands for each host, which run at the same time', async () => {
     const run = await runEtcdDeploy(['status', site.file, '--verbose'], { timeoutMs: 60_000, env: site.env })
     for (const host of hosts) {
       const commands = run.stderr.split('\n').filter((line) => line.includes(`${host}: ran `))
-      expect(commands, run.stderr).toHaveLength(2)
+      expect(commands, run.stderr).toHaveLength(3)
+      expect(commands).toContainEqual(expect.stringContaining('list the backups'))
     }
   })
 
@@ -164,7 +165,7 @@ describe('a cluster', () => {
       expect(status.members.map(({ links }) => links)).toEqual([null, null, null])
       expect(status.drift.notSeen).toMatch(/pki/)
       expect(status.warnings.find(({ code }) => code === 'pki-missing')?.next.join()).toContain('adopt --convert')
-      expect(status.exitCode).toBe(0)
+      expect(status.exitCode).toBe(4)
     } finally {
       renameSync(`${site.pki}-away`, site.pki)
     }
