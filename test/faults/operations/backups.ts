@@ -50,7 +50,7 @@ export const backupOperations: readonly Operation[] = [
             await untilHealthy(async () => {
               const names = await hostOutput(
                 host,
-                'cd /var/backups/etcd/; ls -A */ | grep -v : | sed "s/[.][a-z]*$//" | sort | uniq -c',
+                'find /var/backups/etcd -mindepth 2 -maxdepth 2 -printf "%f\\n" | sed "s/[.][a-z]*$//" | sort | uniq -c',
               )
               expect(names, host).toMatch(/^( +2 [\dTZ-]+-node\d\n)+$/)
               return true

@@ -25,7 +25,8 @@ export ETCDCTL_CERT=/etc/found/tls/peer.crt ETCDCTL_KEY=/etc/found/tls/peer.key
 exec /opt/found/etcdctl "$@"
 SCRIPT
 chmod 755 /usr/bin/etcdctl
-systemctl disable --now etcd
+systemctl disable --now etcd etcd-backup.timer etcd-backup-test.timer
+rm -rf /etc/etcd-backup /etc/systemd/system/etcd-backup* /run/systemd/system/etcd-backup*
 rm -rf /etc/etcd /etc/etcd-admin /opt/etcd /var/lib/etcd-deploy/etcd /usr/local/bin/etcd?tl /etc/systemd/system/etcd.service
 chown -R root: /var/lib/etcd
 systemctl daemon-reload

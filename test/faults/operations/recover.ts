@@ -17,7 +17,8 @@ import type { Operation } from '../operation.ts'
 import { takeLock } from './lock.ts'
 
 const lost: NodeName[] = ['node2', 'node3']
-const ofOldCluster = '/etc/etcd/etcd.env /usr/local/bin/etcdctl /var/lib/etcd-deploy/etcd/formed.json'
+const ofOldCluster =
+  '/etc/etcd/etcd.env /etc/etcd-backup/settings /usr/local/bin/etcdctl /var/lib/etcd-deploy/etcd/formed.json'
 
 export const recoverOperations: readonly Operation[] = [
   {
