@@ -212,7 +212,7 @@ function backupOf(backup: BackupOptions, service: string, at: Surroundings): Bac
   return {
     everyS: parseSeconds(every) ?? NaN,
     ...plainOf('backup', backup),
-    testS: parseSeconds(test) ?? NaN,
+    ...(test !== false && { testS: parseSeconds(test) ?? NaN }),
     ...(journal !== undefined && { journalS: parseSeconds(journal) ?? NaN }),
     directory: canonicalPath(directory ?? defaultBackupDirectory(service)),
     metricsDirectory: canonicalPath(metricsDirectory ?? '/var/lib/prometheus/node-exporter'),

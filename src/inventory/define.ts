@@ -97,8 +97,8 @@ export interface BackupOptions {
    * Default: none.
    */
   journal?: string
-  /** Time between two tests that restore the newest backup. Default: `'7d'`. */
-  test?: string
+  /** Time between two tests that restore the newest backup, or `false` for no tests. Default: `'7d'`. */
+  test?: string | false
   /** Directory on the hosts. Default: `/var/backups/etcd`, or with another `service.name` instead of `etcd`. */
   directory?: string
   /**

@@ -258,7 +258,7 @@ const backup = z.strictObject({
   keep: z
     .strictObject({ last: whole(1, 10_000, 'a number of backups').exactOptional(), daily: kept, weekly: kept })
     .exactOptional(),
-  test: interval('10m', '90d').exactOptional(),
+  test: z.union([interval('10m', '90d'), z.literal(false)]).exactOptional(),
   journal: interval('1m', '1h').exactOptional(),
   directory: text((path) => hostPathProblem(path) ?? ownFolderProblem(path, 'data')).exactOptional(),
   metricsDirectory: text(hostPathProblem).exactOptional(),

@@ -2,7 +2,8 @@
 # unit, the directory of the backups, the database of the member, the field `restore` or nothing, the home directory of the job.
 . ../../observe/disk/report-readers.sh
 
-[ -e "/etc/systemd/system/$1" ] || exit 5
+# A user may have an own unit of this name.
+grep -qs '^# Managed by etcd-deploy' "/etc/systemd/system/$1" || exit 5
 size=$(stat -c %s -- "$3" 2>/dev/null || echo 0) limit=0 waited=0
 # A job or a copy that hangs must not hold up the end of a restore.
 [ -z "$4" ] || limit=$((120 + size / 1000000))

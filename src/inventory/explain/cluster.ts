@@ -108,7 +108,7 @@ function backupOf({ backup, noBackup }: Cluster, find: FindOrigin): Explained[] 
   return [
     ...values(find, ['backup'], {
       every: `${everyS}s`,
-      test: testS === null ? null : `${testS}s`,
+      test: testS === null ? false : `${testS}s`,
       journal: journalS === undefined ? null : `${journalS}s`,
       directory,
       metricsDirectory,

@@ -34,7 +34,7 @@ async function hoursToNextBackup(host: NodeName): Promise<number> {
 test('a host that cannot keep backups does not keep the cluster from forming, and status reports it', async () => {
   await hostOutput('node3', 'mkdir -p /var/backups; mount -t tmpfs -o ro none /var/backups')
   const up = await done('up')
-  expect(warningsOf(up)).toMatch(/this host saves no backups: .*Read-only file system/)
+  expect(warningsOf(up)).toMatch(/this host may save no backups: .*Read-only file system/)
   const status = JSON.parse((await site.run('status')).stdout) as ClusterStatus
   expect(status).toMatchObject({ exitCode: 4, drift: { changes: [{ host: 'node3' }] } })
   await hostOutput('node3', 'umount /var/backups')

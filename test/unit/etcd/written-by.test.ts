@@ -30,7 +30,7 @@ const revisions = [
   '45aaf55c5a044b95',
   'c77b9d4eea7a734c',
   '03656e224518eb3a',
-  '989bd2a85ccd8f0f',
+  '79610a3ba0c691e2',
 ]
 
 test('each change of the files on hosts has its own revision', () => {

@@ -91,8 +91,12 @@ protect_member() { # size of the database in KiB
   if shares_disk "$directory"; then give_up_until "$(reserve_in "$directory" "$1")"; fi
 }
 # Other programs may use the same file system. This is no reason to refuse a backup, or to lose the only record of the last test.
+# Backups within a hundredth of the file system stay: deleting them would lose history, and help nobody.
 leave_fifth() { # KiB that a new backup will take
-  give_up_until $(($(fifth_of "$directory") + $1)) spare-tested
+  fifth=$(fifth_of "$directory") available=$(free_in "$directory")
+  [ "$available" -lt $((fifth + $1)) ] || return 0
+  at_most=$((available + $(du -sk "$directory" | cut -f 1) - fifth / 20))
+  give_up_until $(((fifth < at_most ? fifth : at_most) + $1)) spare-tested
 }
 
 # Gives up nothing unless that makes enough room. The new backup may borrow the space of the one that it will replace.

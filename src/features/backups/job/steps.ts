@@ -24,7 +24,7 @@ export const backupTimers: EtcdStep = {
     if (desired.cluster.backup?.isDefault !== true) return all
     // The user has not asked for these backups, so they must not fail the command. `status` reports what is missing.
     const next = `fix the cause, or set backup.directory or backup: false in the inventory; then run: ${suggest`up`}`
-    return all.map((change) => ({ optional: { risk: 'this host saves no backups', next }, ...change }))
+    return all.map((change) => ({ optional: { risk: 'this host may save no backups', next }, ...change }))
   },
 }
 

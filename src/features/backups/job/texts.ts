@@ -206,7 +206,7 @@ export function testTimer(cluster: Cluster, node: Node): string {
 }
 
 /**
- * Returns a timer unit. Its first run comes soon, because the interval restarts at each boot and each change of the
+ * Returns a timer unit. The first host's first run comes soon, because the interval restarts at each boot and each change of the
  * settings. install-timers.sh sets the schedule that applies until the next boot.
  */
 export function timerText(

@@ -24,7 +24,10 @@ export function keepProblems(backup: Backup, listed: ListedHost): Problem[] {
   const { freeBytes, reserveBytes, databaseBytes, isShared, totalBytes = 0 } = listed.disk
   const fifthBytes = totalBytes / 5
   const count = keep.last + keep.daily + keep.weekly
-  const roomBytes = Math.max(0, freeBytes + usedBytes(listed) - Math.max(reserveBytes, fifthBytes))
+  const availableBytes = freeBytes + usedBytes(listed)
+  // As in `leave_fifth`, the backups may always take a hundredth of the file system.
+  const besideFifth = Math.max(availableBytes - fifthBytes, totalBytes / 100)
+  const roomBytes = Math.max(0, Math.min(availableBytes - reserveBytes, besideFifth))
   // Count one more backup, because a new one is saved before the oldest is deleted.
   if (roomBytes >= (count + 1) * databaseBytes && roomBytes > 0) return []
   const fitting = Math.min(count - 1, Math.floor(roomBytes / Math.max(1, databaseBytes)))

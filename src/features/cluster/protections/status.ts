@@ -13,9 +13,10 @@ export const turnedOffSection: StatusSection<{ turnedOff?: string[] }> = {
   summary: ({ turnedOff }) => turnedOff && `turned off in the inventory: ${turnedOff.join(', ')}`,
 }
 
-function turnedOffIn({ tls, version, nodes }: Cluster): string[] {
+function turnedOffIn({ tls, version, nodes, backup }: Cluster): string[] {
   const ofTls = { mutual: [], server: ['client certificates'], off: ['TLS'] }[tls.mode]
   const desired = nodes.map(({ settings }) => withProtections(settings, version))
   const ofEtcd = protectionsIn(version).filter((protection) => !desired.every((each) => isOn(protection, each)))
-  return [...ofTls, ...ofEtcd.map(({ title }) => title)]
+  const ofBackups = backup !== undefined && backup.testS === undefined ? ['tests of backups'] : []
+  return [...ofTls, ...ofEtcd.map(({ title }) => title), ...ofBackups]
 }

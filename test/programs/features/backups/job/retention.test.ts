@@ -83,6 +83,15 @@ test.each<[string, number, Saved[], number[]]>([
   expect(await left(backups, `fifth_of() { echo ${kib}; }; leave_fifth 0`)).toEqual(kept)
 })
 
+test('gives up nothing for the fifth if all backups take less than a hundredth of the disk', async () => {
+  const backups: Saved[] = [
+    [1, 3],
+    [2, 2],
+    [3, 1],
+  ]
+  expect(await left(backups, 'fifth_of() { echo 1000000; }; leave_fifth 0')).toEqual([1, 2, 3])
+})
+
 test('the backup after a restore gives up none of the earlier cluster', async () => {
   const backups: Saved[] = [
     [1, 2, 'cluster=test'],
