@@ -81,6 +81,10 @@ export function withoutProtections(settings: Values, version: string): Values {
   return withUnset(settings, version, ({ off }) => off)
 }
 
+export function protectionsText(some: readonly Protection[]): string {
+  return new Intl.ListFormat('en-GB').format(some.map(({ title }) => title))
+}
+
 export function isOn(protection: Protection, settings: Values): boolean {
   return protection.isOn(valueIn(settings, protection) ?? protection.off)
 }

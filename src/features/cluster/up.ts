@@ -21,8 +21,8 @@ export function up(options: ChangeOptions): Promise<ExitCode> {
         for (const followUp of followUps) await followUp.afterFailure?.(session, options)
       throw error
     })
-    await applyFollowUps(session, followUps, options, observed)
     reportGone(session, gone)
+    await applyFollowUps(session, followUps, options, observed)
     await noteOfRenewal(session)
     return exitCode.done
   })

@@ -38,7 +38,8 @@ export const deliveriesSection: StatusSection<Json, FoundDelivery[] | undefined>
     )
     return { json: deliveries === undefined ? {} : { deliveries } }
   },
-  needsAttention: ({ deliveries = [] }) => deliveries.some(({ due, differs }) => due || differs !== null),
+  needsAttention: ({ deliveries = [] }) =>
+    deliveries.some(({ due, differs, notSeen }) => due || differs !== null || notSeen !== null),
   lines: deliveryLines,
   metrics: [
     {

@@ -112,7 +112,7 @@ async function maintainCluster(
   // The run does not fail if certificates wait for a person to sign them or to update `tls.signer`.
   const requests = errors.filter(({ code }) => code === 'certificates-requested')
   const [failure, ...further] = errors.filter((error) => !requests.includes(error) && error.code !== 'signer-outdated')
-  const facts = { ...after, cluster, local }
+  const facts = { ...after, cluster, local, isByHand: process.stdin.isTTY }
   const code = report(session, options, due, facts, [...requests, ...further].flatMap(asFindings))
   await record(failure !== undefined ? 'failed' : code === exitCode.done ? 'done' : 'attention')
   if (failure !== undefined) throw failure

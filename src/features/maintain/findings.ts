@@ -23,6 +23,8 @@ export interface Facts extends CurrentStatus {
   local: Cluster
   /** The work that a dry run leaves, which needs no person. */
   left?: Due
+  /** A person has started this run, so it does not count as a schedule. */
+  isByHand?: boolean
 }
 
 /** Returns what gives `status` an exit code, and what only `maintain` can know. */
@@ -42,7 +44,13 @@ export function lastingWarnings(facts: Facts): MaintainFinding[] {
 }
 
 /** Leaves out the notes of `status`. One about a slow disk may last for years, and would be reported every night. */
-function ofStatus({ status, sections, left }: Facts): MaintainFinding[] {
+function ofStatus({ status, sections, left, isByHand }: Facts): MaintainFinding[] {
+  // A run is recorded only after it has read the status.
+  const endedByThisRun = new Set([
+    'maintain-stopped',
+    'maintain-failed',
+    ...(isByHand === true ? [] : ['maintain-not-scheduled']),
+  ])
   const warnings = status.warnings.filter(({ code = '', severity }) => severity !== 'note' && !endedByThisRun.has(code))
   const remaining = { ...withoutDueDeliveries(withoutUncheckedPasswords(status), left), warnings }
   if (exitCodeFor(remaining, sections) === 0) return []
@@ -68,8 +76,6 @@ function withoutDueDeliveries(status: ClusterStatus, left: Due | undefined): Clu
   )
   return { ...status, ...(deliveries && { deliveries }) }
 }
-
-const endedByThisRun = new Set(['maintain-stopped', 'maintain-failed'])
 
 /** `status` marks the first line of a problem, and indents the others. */
 function fromLines(lines: readonly string[]): MaintainFinding[] {

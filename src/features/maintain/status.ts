@@ -26,7 +26,7 @@ export const maintenanceSection: StatusSection<Json, Lifetime[]> = {
   read: ({ cluster }, pki, observed) =>
     Promise.resolve(followsLifetime({ cluster, observed }) ? clientLifetimes(cluster, pki) : []),
   evaluate(facts, ofClients = []) {
-    if (!followsLifetime(facts)) return { json: {}, warnings: missingSchedule(facts) }
+    if (!followsLifetime(facts)) return { json: {}, warnings: missingSchedule(facts, null) }
     const { lastRun, schedule } = newestRecord(facts.cluster, facts.observed) ?? {}
     const lifetimes = [...memberLifetimes(facts), ...ofClients]
     const shortestS = shortestRenewed(facts.cluster, lifetimes)
@@ -45,7 +45,7 @@ export const maintenanceSection: StatusSection<Json, Lifetime[]> = {
     }
     return {
       json: { maintenance },
-      warnings: [...(schedule ? [] : missingSchedule(facts)), ...warningsOf(maintenance, shortestS)],
+      warnings: [...(schedule ? [] : missingSchedule(facts, shortestS)), ...warningsOf(maintenance, shortestS)],
     }
   },
   needsAttention: () => false,
@@ -95,10 +95,11 @@ const results: Record<LastRun['result'], string> = {
   failed: 'failed',
 }
 
-/** `maintain` does not report this, because it records its own run only after it has read the status. */
-function missingSchedule({ cluster, clusterId }: StatusFacts): StatusWarning[] {
-  const key = whyScheduleIsNeeded(cluster)
-  if (key === undefined || clusterId === undefined || cluster.isMaintained === true) return []
+/** `shortestS`: the lifetime of the certificates in use, which may be adopted ones. */
+function missingSchedule({ cluster, clusterId }: StatusFacts, shortestS: number | null): StatusWarning[] {
+  const isShort = shortestS !== null && shortestS < 4 * 365 * dayS
+  const key = whyScheduleIsNeeded(cluster) ?? (isShort ? 'the tool that has issued them' : undefined)
+  if (key === undefined || clusterId === undefined) return []
   return [
     {
       code: 'maintain-not-scheduled',

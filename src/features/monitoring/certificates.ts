@@ -4,13 +4,14 @@ import { writeFiles } from '#base/durable-files.ts'
 import { refusedError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { prometheusName as name } from '#desired/client-certificate.ts'
+import { isTooShort } from '#desired/renewal.ts'
 import { isClientRevoked } from '#desired/revoked-clients.ts'
 import { confirmOverwrite, issueClient, writeClientFiles } from '#features/certificates/api.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { bundleOf } from '#pki/certificate.ts'
 import { newestOf } from '#pki/client-files.ts'
 import { isDue } from '#pki/reissue.ts'
-import type { PkiStore } from '#pki/store.ts'
+import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import { needStore, type LocalSession } from '#session/local-session.ts'
 import { targetOf, type TlsFiles } from './scrape.ts'
 
@@ -35,7 +36,7 @@ export async function writeCertificates(session: LocalSession, out: string, dir:
       next: `issue a new one with: ${suggest`certs issue ${name}`}`,
     })
   const leaf = newestOf(store, name)
-  if (leaf === undefined || isDue(leaf.certificate, new Date())) await issueClient(session, name, {}, out)
+  if (leaf === undefined || isOutdated(cluster, store, leaf)) await issueClient(session, name, {}, out)
   else {
     await confirmOverwrite(session, store, out, name)
     await writeClientFiles(session, store, leaf, out)
@@ -53,8 +54,13 @@ export function issuesCertificate(cluster: Cluster, store: PkiStore | undefined)
   const isScrapedByHttps = cluster.nodes.some((node) => targetOf(cluster, node).scheme === 'https')
   const isDelivered = cluster.deliveries?.some(({ client }) => client === name) === true
   const leaf = store && newestOf(store, name)
-  const isMissing = leaf === undefined || isDue(leaf.certificate, new Date())
+  const isMissing = store === undefined || leaf === undefined || isOutdated(cluster, store, leaf)
   return cluster.tls.mode === 'mutual' && isScrapedByHttps && !isDelivered && isMissing
+}
+
+function isOutdated({ tls }: Cluster, store: PkiStore, leaf: StoredLeaf): boolean {
+  const days = tls.clients[name]?.days ?? tls.leafDays
+  return isDue(leaf.certificate, new Date()) || isTooShort({ ...leaf, days }, store)
 }
 
 function filesIn(dir: string): TlsFiles {

@@ -13,7 +13,7 @@ import { isRestore } from '#preflight/typed-operation.ts'
 import type { StatusSection, StatusWarning } from '#session/status-section.ts'
 import { noColors } from '#ui/colors.ts'
 import { judge, votes, type Judged } from './health.ts'
-import { blockedLinks, brokenLinks, links, withoutFutileRestart } from './links.ts'
+import { brokenLinks, isNameProblem, links, withoutFutileRestart } from './links.ts'
 import { loginWarnings } from './login.ts'
 import { memberReadings, type MemberReading } from './member-reading.ts'
 import type { BrokenLink, ClusterStatus, DriftStatus, MemberStatus, QuorumStatus, SectionsJson } from './model.ts'
@@ -33,8 +33,9 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     term: highest(readings.map(({ status }) => status?.raftTerm)),
     revision: highest(readings.map(({ status }) => status?.revision)),
   }
-  const failed = failedLinks(cluster, reading.observed)
-  const blocked = blockedLinks(failed)
+  const failed = failedLinks(cluster, reading.observed).filter((link) => !isNameProblem(link))
+  // A new connection has failed on these links. etcd's metric shows them as up for some more seconds.
+  const blocked = failed.filter(({ cause }) => cause !== 'no connection')
   const members = judged.map(({ member, verdict }) =>
     memberStatus(reading, { member, verdict, ...whole }, links(reading, member, readings, blocked)),
   )

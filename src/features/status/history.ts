@@ -11,7 +11,8 @@ export async function historyWarnings(
   const all = [...wire.values()].flatMap(({ metrics }) => (metrics.kind === 'read' ? [metrics.metrics] : []))
   if (all.length === 0 || !all.every((metrics) => historyGrows(metrics, Date.now()))) return []
   const { retentionAdvice, observeCompactor } = await import('#observe/data/compactor.ts')
-  if ((await observeCompactor(context, observed).catch(() => 'unknown')) !== 'none') return []
+  const compactor = await observeCompactor(context, observed).catch(() => 'unknown')
+  if (compactor === 'etcd' || compactor === 'kube-apiserver') return []
   const message = 'the history of the keys grows until it fills the quota, as neither etcd nor a client compacts it'
   return [
     {

@@ -42,9 +42,9 @@ export function links(
   }
 }
 
-/** The links on which a new connection has failed in this run. etcd's metric shows them as up for some more seconds. */
-export function blockedLinks(failed: readonly FailedLink[]): Link[] {
-  return failed.filter(({ cause }) => cause !== 'no connection' && cause !== 'unresolved' && cause !== 'wrong name')
+/** Whether only the name of the peer is wrong. The open connections of such a link still work. */
+export function isNameProblem({ cause }: FailedLink): boolean {
+  return cause === 'unresolved' || cause === 'wrong name'
 }
 
 type Link = Pick<BrokenLink, 'from' | 'to'>

@@ -4,11 +4,12 @@ import { failedLinks } from '#observe/network/failed-links.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { failedLinkProblem } from '#preflight/peer-links.ts'
 import type { StatusWarning } from '#session/status-section.ts'
+import { isNameProblem } from './links.ts'
 
 /** Warns of peer names that no longer lead to their members. Open connections hide that until the next restart. */
 export function peerNameWarnings(cluster: Cluster, observed: ObservedState): StatusWarning[] {
   const problems = failedLinks(cluster, observed)
-    .filter(({ cause }) => cause === 'unresolved' || cause === 'wrong name')
+    .filter(isNameProblem)
     .map((link) => failedLinkProblem(cluster, link, observed))
   return problems.map(({ error }) => ({
     ...warningOf(error),

@@ -1,11 +1,13 @@
 import { refusedError, type ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { bringBinaries } from '#desired/fetch-binaries.ts'
+import { pendingProtections } from '#desired/protections.ts'
 import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import { compareVersions, parseVersion, sameSeries } from '#etcd/releases/versions.ts'
+import { protectionsText } from '#etcd/settings/protections.ts'
 import { backUpAfterDowngrade } from '#features/backups/api.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { countWarnings } from '#inventory/rules/all.ts'
@@ -199,6 +201,8 @@ function planOf(
     ask: async () => {
       const names = desired.cluster.nodes.map(({ name }) => name)
       for (const message of isNew ? changedDefaults(desired.cluster, way) : []) session.emit({ type: 'note', message })
+      const pending = pendingProtections(desired.cluster, observed)
+      if (pending.length > 0) session.emit({ type: 'note', message: `this also turns on ${protectionsText(pending)}` })
       const why = 'to run another release'
       if (isNew) await confirmQuorumImpact(desired, options, { names, why }, observed)
       else

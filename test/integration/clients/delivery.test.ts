@@ -74,7 +74,7 @@ describe('delivery', () => {
     const up = await site.run('up')
     expect([up.code, eventsOf(up, 'warning').map(({ host }) => host)]).toEqual([0, expect.arrayContaining([outside])])
     expect(await status()).toMatchObject({
-      exitCode: 0,
+      exitCode: 4,
       deliveries: [{ notSeen: expect.any(String) }, { notSeen: null }],
     })
     await healPorts('node4')

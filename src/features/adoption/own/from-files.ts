@@ -1,4 +1,5 @@
 import { layoutOf } from '#deployed/layout.ts'
+import { writerOf } from '#deployed/service/written-by.ts'
 import { leafRequests, unsettledAddresses } from '#desired/certificate-requests.ts'
 import type { Raw } from '#editing/answers.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
@@ -67,7 +68,9 @@ function certificateOptions(
   const at = layoutOf(cluster)
   const held = [...hosts].flatMap(([name, on]) => {
     const [[leaf], [ca]] = [certificatesIn(on, at.serverCert), certificatesIn(on, at.adminCa)]
-    return leaf === undefined || ca === undefined ? [] : [{ name, leaf, ca }]
+    return leaf === undefined || ca === undefined
+      ? []
+      : [{ name, leaf, ca, revision: writerOf(on.files.get(at.env)?.text ?? '')?.revision ?? 0 }]
   })
   if (cluster.tls.mode === 'off' || held.length === 0) return { tls: {}, sans: new Map() }
   const isShared = held.every(({ leaf }) => leaf.name.cn === cluster.name && leaf.name.cn !== held[0]?.name)
@@ -76,7 +79,7 @@ function certificateOptions(
     cluster.nodes.some(({ peer }) => isAddress(peer.address))
   const options = agreement.ofMost(
     'tls',
-    held.map(({ leaf, ca }) => optionsOf(leaf, ca)),
+    held.map(({ leaf, ca, revision }) => optionsOf(leaf, ca, revision)),
   )
   const each = { ...cluster, tls: { ...cluster.tls, ...(!hasAddresses && { ipAddresses: false as const }) } }
   const requests = leafRequests(each, hosts).filter(({ kind }) => kind === 'server')
@@ -99,7 +102,7 @@ function certificateOptions(
 }
 
 /** Another CA may have chosen the subject and the lifetimes. A certificate ends early if its CA does. */
-function optionsOf(leaf: Certificate, ca: Certificate): Raw | undefined {
+function optionsOf(leaf: Certificate, ca: Certificate, revision: number): Raw | undefined {
   const { cn: _, ...subject } = leaf.name
   const isOurs = ca.name.cn?.startsWith('etcd CA ') === true
   const options = {
@@ -112,11 +115,15 @@ function optionsOf(leaf: Certificate, ca: Certificate): Raw | undefined {
   }
   // Version 1 made CAs of ten years and certificates of one year by default. Such a cluster gets today's defaults.
   const byDefault =
-    options.caYears === 10 && [365, longLeafDays, undefined].includes(options.leafDays)
+    options.caYears === 10 &&
+    [longLeafDays, undefined, ...(revision < firstLongRevision ? [365] : [])].includes(options.leafDays)
       ? { leafDays: options.leafDays, caYears: 10 }
       : { leafDays: longLeafDays, caYears: defaultCaYears }
   return withoutDefaults(options, { key: 'ecdsa-p256', ...byDefault })
 }
+
+/** The revision of the files on hosts since which certificates are long by default. */
+const firstLongRevision = 11
 
 function namesIn({ dnsNames, ipAddresses }: { dnsNames: readonly string[]; ipAddresses: readonly string[] }): string[] {
   return [...dnsNames, ...ipAddresses]

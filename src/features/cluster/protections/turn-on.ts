@@ -5,10 +5,11 @@ import { suggest } from '#base/suggest.ts'
 import type { Wave } from '#engine/plan.ts'
 import { refuse } from '#engine/refuse.ts'
 import { quorumOf } from '#etcd/quorum.ts'
-import { checkAtStart, type Protection } from '#etcd/settings/protections.ts'
+import { checkAtStart, protectionsText, type Protection } from '#etcd/settings/protections.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { turnOf } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { confirmQuorumImpact } from '#session/confirm.ts'
 import { snapshotName } from '#session/operation/snapshot-before.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
@@ -29,11 +30,14 @@ export async function turnOnProtections(
   if (needsDowntime(cluster, pending) && options.allowDowntime !== true)
     throw new DeployError({
       code: 'protections-pending',
-      message: `all other changes are made, but turning on ${titles(pending)} needs a restart, and ${downtimeText}`,
+      message: `all other changes are made, but turning on ${protectionsText(pending)} needs a restart, and ${downtimeText}`,
       next: `when the clients can wait for some seconds: ${suggest`up --allow-downtime`}`,
       exitCode: exitCode.differs,
     })
-  emit({ type: 'note', message: `turning on ${titles(pending)}` })
+  emit({ type: 'note', message: `turning on ${protectionsText(pending)}` })
+
+  const names = needsRestart(pending) ? cluster.nodes.map(({ name }) => name) : []
+  await confirmQuorumImpact(session, options, { names, why: 'to turn on protections' }, observed)
 
   // With the check at start, a member that differs from the others would not start again.
   refuse(session, await checkSameData(session, observed))
@@ -53,7 +57,7 @@ export function planProtections(
   pending: readonly Protection[],
 ): Wave<unknown>[] {
   const why = [
-    `to turn on ${titles(pending)}`,
+    `to turn on ${protectionsText(pending)}`,
     "up first compares the members' data and saves a snapshot",
     ...(needsDowntime(cluster, pending) ? [`it needs --allow-downtime, as ${downtimeText}`] : []),
   ].join('; ')
@@ -74,7 +78,3 @@ function needsDowntime({ nodes }: Cluster, pending: readonly Protection[]): bool
 }
 
 const downtimeText = 'a cluster of one or two members serves no client during a restart'
-
-function titles(protections: readonly Protection[]): string {
-  return new Intl.ListFormat('en-GB').format(protections.map(({ title }) => title))
-}

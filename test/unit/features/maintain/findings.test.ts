@@ -28,18 +28,27 @@ interface Case {
   ofSections?: StatusReading['ofSections']
   status?: Partial<ClusterStatus>
   left?: Due
+  isByHand?: boolean
   list?: typeof findingsOf
 }
 
 /** The findings for three healthy members, each as one line with its fixes. */
-function reported({ of = cluster({ version }), node1, ofSections, status, left, list = findingsOf }: Case): string[] {
+function reported({
+  of = cluster({ version }),
+  node1,
+  ofSections,
+  status,
+  left,
+  isByHand = false,
+  list = findingsOf,
+}: Case): string[] {
   const file = { type: 'file', mode: 0o644, owner: 'root', group: 'root', size: 1, modifiedS: 0 } as const
   const { timer, settings } = jobLayoutOf(of)
   const paths = [defragTool(of, version), ...(of.backup === undefined ? [] : [timer, settings])]
   const files = new Map(paths.map((path) => [path, file]))
   const hosts = of.nodes.map(({ name }) => [name, host(of, name, { files, ...(name === 'node1' && node1) })] as const)
   const read = reading(Object.fromEntries(hosts), { cluster: of, ...(ofSections && { ofSections }) })
-  const facts = { cluster: of, local: of, sections, observed: read.observed, ...(left && { left }) }
+  const facts = { cluster: of, local: of, isByHand, sections, observed: read.observed, ...(left && { left }) }
   return list({ ...facts, status: { ...statusOf(read), ...status } }).map((each) =>
     [each.code, each.host, each.message, ...each.next].filter((part) => part !== undefined).join(' | '),
   )
@@ -110,6 +119,14 @@ test.each([
     expect(reported({ status })).toHaveLength(findings)
   },
 )
+
+test('a missing schedule is a finding only in a run that is not itself the schedule', () => {
+  const warnings = [
+    { host: undefined, code: 'maintain-not-scheduled', message: 'none', next: [], severity: 'attention' as const },
+  ]
+  const status = statusOf({ ...reading(), warnings })
+  expect([reported({ status }), reported({ status, isByHand: true })]).toEqual([[], ['maintain-not-scheduled | none']])
+})
 
 test('a disk without room for a defragmentation', () => {
   const of = cluster({ version })

@@ -74,7 +74,6 @@ test.each<[NonNullable<Inventory['tls']>, string | undefined]>([
       .warnings.filter(({ code, severity }) => code === 'maintain-not-scheduled' && severity === 'attention')
       .map(({ message }) => message)
   expect(reported(of)).toEqual(key === undefined ? [] : [expect.stringContaining(key)])
-  expect(reported({ ...of, isMaintained: true })).toEqual([])
 })
 
 test('the metrics have the schedule and the real lifetime', async () => {
