@@ -39,9 +39,9 @@ test("the user's own directory and .gitignore stay as they are, with a warning",
   expect((await certs('issue', 'app', '--out', folder)).stderr).not.toContain('.gitignore')
 })
 
-test('a password that encrypts nothing gets a warning', async () => {
+test('a password that encrypts nothing is refused', async () => {
   const { certs, path } = await repository()
   await certs('issue', 'app', '--out', path('app'))
-  const { stderr } = await certs('export', 'app', '--format', 'pem', '--out', path('app'), '--password', 'env:PW')
-  expect(stderr).toContain('the key is not encrypted')
+  const { code, stderr } = await certs('export', 'app', '--format', 'pem', '--out', path('app'), '--password', 'env:PW')
+  expect([code, stderr]).toEqual([2, expect.stringContaining('--format p12')])
 })
