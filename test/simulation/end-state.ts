@@ -1,3 +1,4 @@
+import { withoutCheckAtStart } from '#etcd/settings/protections.ts'
 import { isTrusted, certificatesIn } from './model/certificates.ts'
 import { machineRunning, serves } from './model/etcd.ts'
 import { textOf } from './model/files.ts'
@@ -49,7 +50,8 @@ export function differenceOf(world: World, expected: World, before: World): stri
 function factsOf(machine: Machine, peerUrl: string | undefined, before: World): string[] {
   const { release, unit, environment = {}, peerCas = '' } = machine.process ?? {}
   const firstCa = before.machines[0]?.process?.peerCas ?? ''
-  const settings = Object.entries(environment).filter(([name]) => /^ETCD_(?!INITIAL_)/.test(name))
+  // A restore starts its members without the check at start. `plan` shows if their files lack it.
+  const settings = Object.entries(withoutCheckAtStart(environment)).filter(([name]) => /^ETCD_(?!INITIAL_)/.test(name))
   const certificates = ['ETCD_CERT_FILE', 'ETCD_PEER_CERT_FILE'].flatMap((name) => {
     const pem = textOf(machine, environment[name])
     const signer = isTrusted(pem, firstCa) ? 'the first CA' : 'a new CA'
