@@ -166,19 +166,14 @@ function judgeRestore(world: World, command: string): Choice | undefined {
   if (source !== undefined && revisionOn(machineOf(world, source)) < Math.max(...world.machines.map(revisionOn)))
     return undefined
   const isComplete = [...inventoryNodes(world), ...emptied].every((node) => !isDead(node) || gone.includes(node))
-  // A host that answers with its member set up may only lack a mount, so `--gone` may be refused for it.
-  const mayReturn = emptied.some((node) => machineOf(world, node)?.isDead === false && isSetUp(world, node))
-  return { command, mustWork: isComplete && !mayReturn && (source !== undefined || !needsDecision(world)) }
-}
-
-function isSetUp(world: World, node: string): boolean {
-  return machineOf(world, node)?.files.has('/etc/etcd/etcd.env') === true
+  return { command, mustWork: isComplete && (source !== undefined || !needsDecision(world)) }
 }
 
 /** During `member replace --with`, the member counts as being on its old host until the new one is set up. */
 function isReplacedHostDead(world: World, node: string): boolean {
+  const isSetUp = machineOf(world, node)?.files.has('/etc/etcd/etcd.env') === true
   const isReplaced = finishCommand(world) === `member replace ${node}`
-  return isReplaced && !isSetUp(world, node) && world.machines.some((each) => each.node === node && each.isDead)
+  return isReplaced && !isSetUp && world.machines.some((each) => each.node === node && each.isDead)
 }
 
 /** Whether the unfinished restore has lost data that it needs. It may then refuse, but must name a way to continue. */

@@ -1,3 +1,4 @@
+import type { OperationRecord } from '#engine/operation.ts'
 import { warningOn, type Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { isLeaderless, isOnOwnHost, memberList } from '#observe/members.ts'
@@ -5,12 +6,18 @@ import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { isSamePlace } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { lostHosts, recoverAdvice } from '../quorum/lost.ts'
+import { nodeOf } from '../typed-operation.ts'
 
 /**
  * Without quorum, etcd does not return its member list. Then `pki/` shows whether the inventory lacks a member: the
  * others wait for it, and no edit of the inventory changes that.
  */
-export function leftOutMembers(cluster: Cluster, store: PkiStore | undefined, observed: ObservedState): Problem[] {
+export function leftOutMembers(
+  cluster: Cluster,
+  store: PkiStore | undefined,
+  observed: ObservedState,
+  unfinished?: OperationRecord,
+): Problem[] {
   const waits = reachedHosts(observed).some(([, on]) => isLeaderless(on))
   if (!waits || memberList(observed) !== undefined) return []
   const members = store?.records.formed?.members ?? []
@@ -18,8 +25,10 @@ export function leftOutMembers(cluster: Cluster, store: PkiStore | undefined, ob
     (member) =>
       !cluster.nodes.some((node) => isSamePlace(node, member)) && !isOnOwnHost(cluster, member.name, observed),
   )
-  if (missing.length === 0) return []
   const names = missing.map(({ name }) => name)
+  // An unfinished removal has deleted its node itself, and has its own advice.
+  const leaving = unfinished?.name === 'member remove' ? nodeOf(unfinished) : undefined
+  if (names.every((name) => name === leaving)) return []
   return [
     warningOn(names.join(', '), {
       code: 'member-not-in-inventory',

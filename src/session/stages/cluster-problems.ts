@@ -39,8 +39,9 @@ export function clusterProblems(
   // `recover` has ended the operation that a returned host may still have recorded.
   const returned = returnedNodes(cluster, observed, store)
   const hosts = new Map([...observed.hosts].filter(([host]) => !returned.some(({ name }) => name === host)))
+  const unfinished = unfinishedOperation({ hosts }, recorded)
   return [
-    ...checkUnfinished(unfinishedOperation({ hosts }, recorded), operation, observed),
+    ...checkUnfinished(unfinished, operation, observed),
     ...unreachableMayWait(
       change,
       observed,
@@ -58,7 +59,7 @@ export function clusterProblems(
     ...(change.check?.(change, all) ?? []),
     ...(checks.has('whole cluster') ? leftProblems(cluster, left, observed) : []),
     ...(checks.has('whole cluster') ? endedProblems(cluster, store, observed) : []),
-    ...(checks.has('whole cluster') ? leftOutMembers(cluster, store, observed) : []),
+    ...(checks.has('whole cluster') ? leftOutMembers(cluster, store, observed, unfinished) : []),
     ...(checks.has('present files') && isFormed ? missingUnits(cluster, observed, on) : []),
     ...[
       ...(checks.has('present files') ? writtenProblems(cluster, observed) : []),
