@@ -4,6 +4,7 @@ import type { Emit } from '#engine/events.ts'
 import { refuse } from '#engine/refuse.ts'
 import { nearlyFull } from '#etcd/quota.ts'
 import { saveJournal } from '#features/journal/api.ts'
+import type { Cluster } from '#inventory/model.ts'
 import { retentionAdvice, observeCompactor, type Compactor } from '#observe/data/compactor.ts'
 import { isStopped, wouldRaiseAlarm } from '#observe/data/stored-database.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
@@ -49,7 +50,7 @@ export function reclaim(options: ChangeOptions): Promise<ExitCode> {
     const compactor = await observeCompactor(session, before)
     // A full cluster is always compacted: kube-apiserver must write a key first, and etcd would wait until its
     // retention has passed.
-    const compacts = isOutOfSpace(before) || (compactor !== 'etcd' && compactor !== 'kube-apiserver')
+    const compacts = isOutOfSpace(before) || !keepsHistory(cluster, compactor)
     await checkBeforeCompaction(run, compacts)
     if (!compacts)
       emit({ type: 'note', message: `${compactor} compacts the history by itself, so this command keeps it` })
@@ -73,6 +74,12 @@ export function reclaim(options: ChangeOptions): Promise<ExitCode> {
     report(session, { before, observed, compactor, finished })
     return exitCode.done
   })
+}
+
+/** The user has chosen how much history stays. With the default retention, the command asks, and frees it. */
+function keepsHistory({ nodes }: Cluster, compactor: Compactor): boolean {
+  const isChosen = nodes.some(({ settings }) => settings['auto-compaction-retention'] !== undefined)
+  return compactor === 'kube-apiserver' || (compactor === 'etcd' && isChosen)
 }
 
 /**

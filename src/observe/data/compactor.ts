@@ -11,13 +11,19 @@ import { reachedHosts, type ObservedState } from '../state.ts'
 /** The program that regularly deletes old revisions. */
 export type Compactor = 'etcd' | 'kube-apiserver' | 'none' | 'unknown'
 
-export async function observeCompactor(
-  { cluster, connections, signal }: ObserveContext,
-  observed: ObservedState,
-): Promise<Compactor> {
+/** kube-apiserver comes first, as it keeps less history than etcd. */
+export async function observeCompactor(context: ObserveContext, observed: ObservedState): Promise<Compactor> {
+  const byClient = await observeCompactingClient(context, observed)
   const processes = reachedHosts(observed).flatMap(([, { process }]) => process ?? [])
   // Only the leader compacts, and each member can become leader.
-  if (processes.length > 0 && processes.every(({ environment }) => compactsItself(environment))) return 'etcd'
+  const isByEtcd = processes.length > 0 && processes.every(({ environment }) => compactsItself(environment))
+  return isByEtcd && byClient !== 'kube-apiserver' ? 'etcd' : byClient
+}
+
+async function observeCompactingClient(
+  { cluster, connections, signal }: ObserveContext,
+  observed: ObservedState,
+): Promise<Exclude<Compactor, 'etcd'>> {
   const node = memberToAsk(cluster, observed)
   if (node === undefined) return 'unknown'
   const script = { text: findKey, args: [...memberAccess(cluster, node), apiserverKey] }
