@@ -19,7 +19,7 @@ export const discardRollbackFiles: EtcdStep = {
       const dirs = rollbackDirs({ previousDir })
       if (!dirs.some((dir) => on.files.has(dir)) || !isHealthyWithCurrentFiles(on, env)) return undefined
       return {
-        what: 'remove the backups of an interrupted restart',
+        what: 'remove the rollback files of an interrupted restart',
         why: 'the member is healthy with its new files',
         script: { text: discard, args: [previousDir] },
         timeoutMs: 30_000,

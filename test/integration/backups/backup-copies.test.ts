@@ -7,7 +7,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { BackupOptions } from '#inventory/define.ts'
 import { ed25519Pair } from '../../instruments/ed25519-pair.ts'
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
-import { stopTimer } from '../support/backups.ts'
+import { postponeTimer } from '../support/backups.ts'
 import { copyPrograms, installOn, startS3 } from '../support/copy-programs.ts'
 import { expectDone } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
@@ -46,7 +46,7 @@ async function copied(copyWith: string[], files: Record<string, string>, secrets
   const named = Object.fromEntries(Object.keys(files).map((name) => [name, { file: `./${name}` }]))
   site.edit({ backup: { every: '6h', copyWith, secrets: named } satisfies BackupOptions })
   await expectDone(site.run('up'))
-  await stopTimer()
+  await postponeTimer()
   await hostOutput(
     'node1',
     `systemd-run --unit=spy sh -c 'while :; do cat /proc/[0-9]*/cmdline /proc/[0-9]*/environ 2>/dev/null | tr "\\0" "\\n" | sort -u; done >/run/seen'`,

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 
 import { hostOutput, labReset } from '../../lab/lab.ts'
-import { backupStatus, expectSaved, listedBackups, runUnit, stopTimer, warningsOf } from '../support/backups.ts'
+import { backupStatus, expectSaved, listedBackups, runUnit, postponeTimer, warningsOf } from '../support/backups.ts'
 import { putMegabytes } from '../support/fill-database.ts'
 import { expectDone } from '../support/run-events.ts'
 import { newSite } from '../support/site.ts'
@@ -22,7 +22,7 @@ test('backups on the disk of the data leave the space that etcd needs', { timeou
     await hostOutput('node1', `systemctl stop etcd; umount -l ${disk}`)
   })
   await expectDone(site.run('up'))
-  await stopTimer()
+  await postponeTimer()
   await putMegabytes(40, 'key$i')
   expect(warningsOf(await site.run('plan'))).toMatch(/up to 30 backups of \d+.* MiB, but .* has room for \d beside/)
 
@@ -39,7 +39,7 @@ test('backups on the disk of the data leave the space that etcd needs', { timeou
   // A lower `keep` frees space even if no backup can be saved.
   site.edit({ backup: { ...backup, keep: { last: 2, daily: 0, weekly: 0 } } })
   await expectDone(site.run('up'))
-  await stopTimer()
+  await postponeTimer()
   expect((await listedBackups(site)).length).toBeGreaterThan(2)
   await hostOutput('node1', 'systemctl stop etcd')
   expect((await runUnit('node1')).result).toBe('exit-code')

@@ -9,7 +9,7 @@ import { expect, test } from 'vitest'
 import { snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
 import { program } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
-import { stopTimer, warningsOf } from '../support/backups.ts'
+import { postponeTimer, warningsOf } from '../support/backups.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone, notesOf, problemText } from '../support/run-events.ts'
 import { newSite } from '../support/site.ts'
@@ -26,7 +26,7 @@ if (!isReleaseRun)
       expect(up.code, up.stdout).toBe(0)
       // The only member of a cluster saves its own backups.
       expect(warningsOf(up)).toContain('copyWith')
-      await stopTimer()
+      await postponeTimer()
       const value = (): Promise<string> => hostOutput('node1', 'etcdctl get key --print-value-only')
       await hostOutput('node1', 'etcdctl put key first')
       expect(notesOf(await site.run('backup now'))).toMatch(/from https:\/\/127\.0\.0\.1:2379/)
@@ -57,7 +57,7 @@ if (!isReleaseRun)
       expect(await value()).toBe('first\n')
 
       await hostOutput('node1', 'etcdctl put key renamed')
-      await stopTimer()
+      await postponeTimer()
       await expectDone(site.run('backup now'))
       const rename = 'for end in db info; do mv "${info%.info}.$end" "${info%/*}/before-upgrade.$end"; done'
       await hostOutput('node1', `info=$(ls -t /var/backups/etcd/*/*.info | head -n 1); ${rename}`)

@@ -9,7 +9,7 @@ import {
   putKeys,
   realisticData,
   runUnit,
-  stopTimer,
+  postponeTimer,
   warningsOf,
 } from '../support/backups.ts'
 import { leadership } from '../support/cluster.ts'
@@ -30,7 +30,7 @@ async function listText(): Promise<string> {
 describe('backups never look better than they are', { timeout: 200_000 }, () => {
   beforeAll(async () => {
     site = await newCluster(hosts, { backup })
-    await stopTimer()
+    await postponeTimer()
     await hostOutput('node1', `mkdir -p $(dirname ${metrics}); ${realisticData}`)
   })
 
@@ -114,7 +114,7 @@ describe('backups never look better than they are', { timeout: 200_000 }, () => 
     )
     site.edit({ backup: { ...backup, copyWith: ['cp', '{file}', '/mnt/nfs/{name}'] } })
     await expectDone(site.run('up'))
-    await stopTimer()
+    await postponeTimer()
     const unmounted = await site.run('backup now --on node2')
     expect(problemText(unmounted)).toContain('/mnt/nfs is in /etc/fstab, but not mounted')
     expect(await backupStatus(site)).toMatchObject({ code: 4, warnings: expect.stringContaining('could not copy') })
@@ -124,7 +124,7 @@ describe('backups never look better than they are', { timeout: 200_000 }, () => 
     expect((await backupStatus(site)).code).toBe(0)
     site.edit({ backup })
     await expectDone(site.run('up'))
-    await stopTimer()
+    await postponeTimer()
   })
 
   test('a backup of a damaged member is marked, and another member is saved instead', async () => {
@@ -157,7 +157,7 @@ describe('backups never look better than they are', { timeout: 200_000 }, () => 
     expect(notesOf(run)).toContain('compared all keys and values')
     expect(warningsOf(run)).toMatch(/has a date in the future[^]*dropped from 120 to[^]*snapshot restore 2\d+-/)
     expect(await hostOutput('node1', 'etcdctl get damaged --print-value-only')).toBe(`${rightValue}\n`)
-    await stopTimer()
+    await postponeTimer()
     // A restored cluster has an empty record that raises its revision.
     await expectSaved('node1')
     const [newest] = await listedBackups(site)

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 
 import { hostOutput } from '../../lab/lab.ts'
-import { expectSaved, listedBackups, realisticData, runUnit, stopTimer, warningsOf } from '../support/backups.ts'
+import { expectSaved, listedBackups, realisticData, runUnit, postponeTimer, warningsOf } from '../support/backups.ts'
 import { gatewayOf } from '../support/gateway.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone, notesOf, problemText } from '../support/run-events.ts'
@@ -17,7 +17,7 @@ const versions = cases(['3.6.18'], ['3.3.25', '3.4.23', '3.5.30', '3.7.5'])
 async function clusterWithData(options: Partial<SiteOptions> = {}): Promise<Site> {
   const site = await newCluster(['node1'], { backup: { every: '6h', test: '7d' }, ...options })
   onTestFinished(() => site.remove())
-  await stopTimer()
+  await postponeTimer()
   await hostOutput('node1', realisticData)
   return site
 }

@@ -50,6 +50,14 @@ test('the hosts spread their turns over six hours, and nothing is left to do', a
   await expectDone(site.run(['plan', '--detailed-exitcode']))
 })
 
+test('status reports stopped timers and a deleted directory, and its advice repairs both', async () => {
+  await hostOutput('node2', `systemctl stop etcd-backup.timer etcd-backup-test.timer; rmdir ${folder}`)
+  const { exitCode, warnings } = JSON.parse((await site.run('status')).stdout) as ClusterStatus
+  expect([exitCode, warnings.map(({ code }) => code)]).toEqual([4, ['backup-not-set-up', 'backup-timer-stopped']])
+  for (const { next } of warnings) await hostOutput('node2', next.join().replace(/.* -- /, ''))
+  expect(await backupStatus(site)).toMatchObject({ code: 0, warnings: '' })
+})
+
 test('a deleted and compacted key comes back from a backup of the timer', async () => {
   await hostOutput('node1', 'etcdctl put /shop/apples 3')
   await expectSaved('node1')

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
-import { stopTimer } from '../support/backups.ts'
+import { postponeTimer } from '../support/backups.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectEnd } from '../support/restores.ts'
 import { eventText, expectDone } from '../support/run-events.ts'
@@ -56,7 +56,7 @@ test(
     await hostOutput('node1', 'ln -s /bin/true /usr/bin/kubeadm')
     await expectEnd(site.run('plan'), 0, /kubeadm-deletes-data/)
 
-    await stopTimer()
+    await postponeTimer()
     await expectDone(site.run('backup now'))
     await hostOutput('node1', 'etcdctl put newer yes')
     await expectDone(site.run(['member replace', 'node3', '--yes']))

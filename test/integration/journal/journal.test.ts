@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { BackupsJson } from '#features/backups/list.ts'
 import type { ClusterStatus } from '#features/status/model.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
-import { putKeys, runUnit, warningsOf } from '../support/backups.ts'
+import { postponeTimer, putKeys, runUnit, warningsOf } from '../support/backups.ts'
 import { hideHosts, ownEtcdctl } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventText, expectDone, notesOf, problemsOf } from '../support/run-events.ts'
@@ -22,7 +22,7 @@ let beforeMistake: string
 
 beforeAll(async () => {
   site = await newCluster(hosts, { backup })
-  await stopTimers(hosts, 'etcd-backup.timer')
+  await Promise.all(hosts.map((host) => postponeTimer(host)))
 })
 afterAll(() => site.remove())
 
@@ -155,9 +155,10 @@ test('after the loss of all hosts, the copies restore everything but the last in
   expect(await keys()).toEqual(['first', 'leased', 'second'])
 })
 
-function stopTimers(on: readonly NodeName[], timers = 'etcd-backup.timer etcd-backup-journal.timer'): Promise<unknown> {
+async function stopTimers(on: readonly NodeName[]): Promise<void> {
   const waits = 'while [ "$(systemctl is-active etcd-backup-journal)" = activating ]; do sleep 0.2; done'
-  return Promise.all(on.map((host) => hostOutput(host, `systemctl stop ${timers}; ${waits}`)))
+  await Promise.all(on.map((host) => hostOutput(host, `systemctl stop etcd-backup-journal.timer; ${waits}`)))
+  await Promise.all(on.map((host) => postponeTimer(host)))
 }
 
 async function saveOn(host: NodeName): Promise<string> {

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
 import type { TlsOptions } from '#inventory/define.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
-import { runUnit, stopTimer } from '../support/backups.ts'
+import { runUnit, postponeTimer } from '../support/backups.ts'
 import { problemsOf, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
@@ -30,7 +30,7 @@ describe.each(setups)('etcd %s with tls %j', { timeout: 400_000 }, (version, tls
     await hostOutput('node1', "echo 'Defaults log_input, log_output' >/etc/sudoers.d/zz")
     site = await newSite({ nodes: ['node1'], version, tls, backup: { every: '6h', test: '7d' } })
     await runWith(site, undefined, ['up'])
-    await stopTimer()
+    await postponeTimer()
     const enable = 'etcdctl user add root && etcdctl put kept yes && etcdctl auth enable'
     await hostOutput('node1', enable, `${firstPassword}\n${firstPassword}\n`)
   })
@@ -52,7 +52,7 @@ describe.each(setups)('etcd %s with tls %j', { timeout: 400_000 }, (version, tls
     await runWith(site, firstPassword, ['snapshot save', snapshot()])
     await expectNoLoans(['node1'])
     expect(summaryOf(await runWith(site, firstPassword, ['up'])).restarted).toEqual([])
-    await stopTimer()
+    await postponeTimer()
     const rights = await hostOutput('node1', 'stat -c "%U %a" /etc/etcd-login /etc/etcd-login/password')
     expect(rights).toBe('root 700\nroot 600\n')
   })

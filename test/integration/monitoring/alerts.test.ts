@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 
 import { hostOutput } from '../../lab/lab.ts'
+import { postponeTimer } from '../support/backups.ts'
 import { gatewayOf } from '../support/gateway.ts'
 import { expectDone } from '../support/run-events.ts'
 import { patiently } from './prometheus.ts'
@@ -16,7 +17,7 @@ test(
       backup,
       settings: { 'quota-backend-bytes': '128MiB' },
     })
-    await Promise.all(hosts.map((host) => hostOutput(host, 'systemctl stop etcd-backup.timer')))
+    await Promise.all(hosts.map((host) => postponeTimer(host)))
     await expectOnly()
     // From here on, the new cluster's grace for its first backup and test is over.
     for (const rule of rules) rule.expr = rule.expr.replaceAll(/ offset \d+s/g, '')

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 
 import { snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
-import { stopTimer } from '../support/backups.ts'
+import { postponeTimer } from '../support/backups.ts'
 import { expectEqualVoters, makeLarge } from '../support/large-database.ts'
 import { ownEtcdctl, untilLeaderless } from '../support/lost-hosts.ts'
 import { advised, dataOn, expectEnd } from '../support/restores.ts'
@@ -17,7 +17,7 @@ const long = { timeout: 800_000 }
 test('a large backup and a large survivor stay on the hosts, and a large file is uploaded once', long, async () => {
   const site = await clusterOn(three, { backup: { every: '6h' } })
   await makeLarge(site)
-  await stopTimer()
+  await postponeTimer()
   await expectDone(site.run('backup now'))
   await put('node1', 'later')
 

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { buildReleasedProgram, hasReleasedCommits } from '../../instruments/released-program.ts'
 import { isStopped } from '../../instruments/while-stopped.ts'
 import { hostOutput } from '../../lab/lab.ts'
-import { stopTimer } from '../support/backups.ts'
+import { postponeTimer } from '../support/backups.ts'
 import { expectEqualVoters, makeLarge } from '../support/large-database.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectEnd } from '../support/restores.ts'
@@ -103,7 +103,7 @@ test.runIf(await hasReleasedCommits())(
 test('a large backup loses its old locks on its host, also if the restore is interrupted', long, async () => {
   await makeLarge(site)
   await takeLocks()
-  await stopTimer()
+  await postponeTimer()
   await expectDone(site.run(['backup now', '--on', 'node1']))
   await handOver()
   const old = await leases()

@@ -7,7 +7,7 @@ import type { KvClient } from '#etcd/kv/client.ts'
 import type { Write } from '#etcd/kv/model.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { directClient } from '../keys/client.ts'
-import { stopTimer } from '../support/backups.ts'
+import { postponeTimer } from '../support/backups.ts'
 import { expectEqualVoters, makeLarge } from '../support/large-database.ts'
 import { dataOn, expectEnd } from '../support/restores.ts'
 import { eventText, expectDone, expectOneLock, summaryOf } from '../support/run-events.ts'
@@ -20,7 +20,7 @@ const large = 36
 
 test('a restore needs no command for each lease, from a file or from a backup on a host', long, async () => {
   const site = await clusterOn(three, { backup: { every: '90d' } })
-  await stopTimer()
+  await postponeTimer()
   await makeLarge(site, large)
   const kv = await directClient(site)
   await register(kv).finally(() => kv.close())

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
 import { hostOutput } from '../../lab/lab.ts'
-import { stopTimer } from '../support/backups.ts'
+import { postponeTimer } from '../support/backups.ts'
 import { expectEnd } from '../support/restores.ts'
 import { expectDone, notesOf } from '../support/run-events.ts'
 import { clusterOn, keysOn, long, put } from './lost-quorum.ts'
@@ -27,7 +27,7 @@ test('with --use-backup, the data that a restore replaces stays on a host', long
 
   site.edit({ backup: { every: '90d' } })
   await expectDone(site.run('up'))
-  await stopTimer()
+  await postponeTimer()
   await put('node1', 'third')
   const backedUp = await expectEnd(site.run([...replace, file, '--use-backup']), 0, /instead of a snapshot: backup/)
   expect(await keysOn('node1')).toEqual(['first'])

@@ -1,3 +1,5 @@
+import { dirname } from 'node:path'
+
 import { expect } from 'vitest'
 
 import type { BackupsJson } from '#features/backups/list.ts'
@@ -24,9 +26,11 @@ export async function expectSaved(host: NodeName): Promise<string> {
   return journal
 }
 
-/** The first host would save a backup after ten minutes at most, in the middle of a long test. */
-export async function stopTimer(): Promise<void> {
-  await hostOutput('node1', 'systemctl stop etcd-backup.timer')
+/** The first host would save a backup after ten minutes at most, in the middle of a long test. `status` reports a stopped timer. */
+export async function postponeTimer(host: NodeName = 'node1'): Promise<void> {
+  const dropIn = '/run/systemd/system/etcd-backup.timer.d/first-run.conf'
+  const script = `mkdir -p ${dirname(dropIn)}; cat >${dropIn}; systemctl daemon-reload; systemctl restart etcd-backup.timer`
+  await hostOutput(host, script, '[Timer]\nOnStartupSec=\nOnActiveSec=1y\n')
 }
 
 export async function listedBackups(site: Site): Promise<BackupsJson['backups']> {

@@ -29,13 +29,18 @@ export function backupWarnings(facts: StatusFacts, backupHosts: readonly BackupH
     ...backupObstacles(cluster, facts.observed).map((obstacle) => ({ ...obstacle, severity: 'attention' as const })),
     ...rated('attention', [
       ...listingWarnings(backupHosts.filter((host) => 'notListed' in host)),
+      ...each(unwritableDirectory, withJob),
+      ...withJob.flatMap((host) => stoppedTimers(facts, host)),
       ...each(lowSpaceProblems, withJob),
       ...each((desired, host) => unusable(desired, host, clusterId)),
       ...fullDisks(facts, withJob),
       ...missingSecrets(facts),
     ]),
-    // A job that has worked may succeed again before its last result is too old, which needs attention by itself.
-    ...rated(good.length > 0 ? 'note' : 'attention', failed('backup')),
+    // A job that has worked may succeed again, or on another host, before its last result is too old.
+    ...rated(
+      good.length > 0 && failed('backup').length < cluster.nodes.length ? 'note' : 'attention',
+      failed('backup'),
+    ),
     ...rated(good.some(({ tested }) => tested !== null) ? 'note' : 'attention', failed('test')),
     // These files do not count as recent backups, so they cannot hide that one is missing.
     ...rated('note', [...listingWarnings(listed), ...each(futureDates)]),
@@ -139,6 +144,34 @@ function futureDates({ directory }: Backup, { host, backups }: ListedHost): Prob
         `check the clocks: ${suggest`exec -- date -u`}`,
         `once there is a newer backup, you can delete it: ${suggest`exec --sudo --on ${host} -- rm ${path}`}`,
       ],
+    }),
+  ]
+}
+
+function unwritableDirectory({ directory }: Backup, { host, directory: state }: ListedHost): Problem[] {
+  if (state === undefined) return []
+  return [
+    warningOn(host, {
+      code: 'backup-not-set-up',
+      message: `it cannot save backups, as ${directory} is ${state}`,
+      next:
+        state === 'missing'
+          ? `mount its disk, or create it: ${suggest`exec --sudo --on ${host} -- mkdir -p -m 700 ${directory}`}`
+          : `make it writable, or set another backup.directory and run: ${suggest`up`}`,
+    }),
+  ]
+}
+
+function stoppedTimers({ cluster, observed }: StatusFacts, { host, stoppedTimers: jobs = [] }: ListedHost): Problem[] {
+  const timers = jobs
+    .map((job) => `${cluster.service.name}-${job}.timer`)
+    .filter((timer) => reached(observed, host)?.files.has(`/etc/systemd/system/${timer}`))
+  if (timers.length === 0) return []
+  return [
+    warningOn(host, {
+      code: 'backup-timer-stopped',
+      message: `${timers.join(' and ')} ${timers.length === 1 ? 'is' : 'are'} stopped`,
+      next: `to resume the backups: ${suggest`exec --sudo --on ${host} -- systemctl start ${timers}`}`,
     }),
   ]
 }

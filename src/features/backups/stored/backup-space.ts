@@ -53,13 +53,18 @@ export function lowSpaceProblems({ directory, isDefault }: Backup, listed: Liste
   return [
     warningOn(listed.host, {
       message: `only ${bytesText(freeBytes)} are free on ${disk}, and ${needs} ${bytesText(reserveBytes + databaseBytes)}; ${used}`,
-      next: [moreRoom(), `to give up the oldest backups now: ${suggest`backup now --on ${listed.host}`}`],
+      next: [
+        moreRoom(),
+        ...(olderBytes(listed) > 0
+          ? [`to give up the oldest backups now: ${suggest`backup now --on ${listed.host}`}`]
+          : []),
+      ],
     }),
   ]
 }
 
 function moreRoom(): string {
-  return `make the disk larger; or lower backup.keep, or set backup.directory to another disk, then: ${suggest`up`}`
+  return `free space, or make the disk larger; or lower backup.keep, or set backup.directory to another disk, then: ${suggest`up`}`
 }
 
 function journalText({ disk }: ListedHost): string {

@@ -5,7 +5,7 @@ import { suggest } from '#base/suggest.ts'
 import type { Wave } from '#engine/plan.ts'
 import { refuse } from '#engine/refuse.ts'
 import { quorumOf } from '#etcd/quorum.ts'
-import { checkAtStart, protectionsText, type Protection } from '#etcd/settings/protections.ts'
+import { checkAtStart, compaction, protectionsText, type Protection } from '#etcd/settings/protections.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { turnOf } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
@@ -58,6 +58,7 @@ export function planProtections(
 ): Wave<unknown>[] {
   const why = [
     `to turn on ${protectionsText(pending)}`,
+    ...(pending.includes(compaction) ? ['etcd then deletes old history, by default after an hour'] : []),
     "up first compares the members' data and saves a snapshot",
     ...(needsDowntime(cluster, pending) ? [`it needs --allow-downtime, as ${downtimeText}`] : []),
   ].join('; ')

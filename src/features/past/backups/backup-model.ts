@@ -70,6 +70,10 @@ export interface ListedHost {
   ignored?: string[]
   /** Undefined if the host could not measure it. */
   disk: BackupDisk | undefined
+  /** Present if no backup can be written to the directory. */
+  directory?: 'missing' | 'read-only'
+  /** `backup` or `backup-test`, also if the timer is not installed. */
+  stoppedTimers?: string[]
   /** The causes, if the last run of a unit has failed. */
   failed: { backup: string | undefined; test: string | undefined }
 }

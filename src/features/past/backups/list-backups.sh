@@ -10,13 +10,18 @@ disk=$(existing_part "$directory") data_size=$(database_size)
 [ -e "$data" ] || data=$(existing_part "$data")
 df -Pk "$disk" | { read -r _; read -r _ total _ free _; printf '%s\n' "free=$free" "total=$total"; } || :
 printf '%s\n' "database=$data_size" "reserve=$(reserve_in "$disk" "$data_size")"
+if [ ! -d "$directory" ]; then echo directory=missing; elif [ ! -w "$directory" ]; then echo directory=read-only; fi
 if shares_disk "$disk"; then echo shared=yes; fi
 for journal in "$directory"/*/journal; do
   [ ! -d "$journal" ] || journal_size=$((${journal_size:-0} + $(du -sk "$journal" 2>/dev/null | cut -f 1) + 0))
 done
 [ -z "${journal_size:-}" ] || echo "journal=$journal_size"
 # shellcheck disable=SC2046 # One state a word
-set -- $(systemctl is-failed "$service-backup.service" "$service-backup-test.service" 2>/dev/null || :) '' ''
+set -- $(systemctl is-failed "$service-backup.timer" "$service-backup-test.timer" "$service-backup.service" "$service-backup-test.service" 2>/dev/null || :) '' '' '' ''
+for unit in backup backup-test; do
+  case $1 in inactive | failed) echo "$unit-timer=stopped" ;; esac
+  shift
+done
 for unit in backup backup-test; do
   state=$1; shift
   [ "$state" = failed ] || continue

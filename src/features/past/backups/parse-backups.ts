@@ -16,11 +16,15 @@ export function parseBackups(cluster: Cluster, host: string, output: string, now
     if (backup === undefined) ignored.push(`${clusterId}/${name}.db`)
     else backups.push(backup)
   }
+  const directory = facts.matching('directory', /^(missing|read-only)$/)
+  const stopped = ['backup', 'backup-test'].filter((job) => facts.has(`${job}-timer`))
   return {
     host,
     backups,
     ...(ignored.length > 0 && { ignored }),
     disk: diskOf(facts),
+    ...(directory !== null && { directory: directory as 'missing' | 'read-only' }),
+    ...(stopped.length > 0 && { stoppedTimers: stopped }),
     failed: { backup: facts.sentence('backup') ?? undefined, test: facts.sentence('backup-test') ?? undefined },
   }
 }
