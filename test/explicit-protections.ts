@@ -13,6 +13,8 @@ export function explicitProtections(version: string): Settings {
         'auto-compaction-retention': '1h',
         'experimental-watch-progress-notify-interval': '5s',
         'experimental-initial-corrupt-check': true,
-        'experimental-compact-hash-check-enabled': true,
+        ...(hasFlag(flags['experimental-compact-hash-check-enabled'], version) && {
+          'experimental-compact-hash-check-enabled': true,
+        }),
       }
 }
