@@ -78,11 +78,14 @@ export function newestFirst<T extends Source>(sources: readonly T[]): T[] {
 
 function doubtAbout(newest: Source, sources: readonly Source[]): string | undefined {
   const doubted = sources.filter(({ doubt }) => doubt !== undefined).map(({ name }) => name)
-  if (doubted.length > 0) return `the data of ${doubted.join(', ')} may be damaged, so you must choose the source`
   const rival = sources.find(
     ({ kind, revision, keys, sum }) =>
       kind === 'survivor' && revision === newest.revision && (keys !== newest.keys || sum !== newest.sum),
   )
+  // A survivor that differs from a running one cannot start, but either of the two may be the damaged one.
+  const isCompared = rival?.sum !== undefined && newest.sum !== undefined
+  if (doubted.length > 0 && !isCompared)
+    return `the data of ${doubted.join(', ')} may be damaged, so you must choose the source`
   return (
     rival &&
     `${newest.name} and ${rival.name} have different keys or values at the same revision, so you must choose the source`

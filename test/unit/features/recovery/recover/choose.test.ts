@@ -25,6 +25,12 @@ test.each<[string, Source[], string | undefined, RegExp]>([
   ['a damaged survivor may have newer data', [damaged, source('backup', 3)], undefined, /node1 may be damaged/],
   ['survivors have diverged', [source('node1', 9), source('node2', 9, { keys: 4 })], undefined, /different keys/],
   ['a value differs', [source('node1', 9, { sum: 1 }), source('node2', 9, { sum: 2 })], undefined, /or values/],
+  [
+    'that keeps one from starting',
+    [source('node1', 9, { sum: 1 }), source('node2', 9, { sum: 2, doubt: 'it cannot start' })],
+    undefined,
+    /or values/,
+  ],
   ['nothing is readable', [damaged], undefined, /survivors cannot be read/],
   ['the named source is unreadable', [damaged, source('backup', 3)], 'node1', /node1 cannot be read/],
 ])('no source is chosen if %s', (_, sources, from, message) => {
